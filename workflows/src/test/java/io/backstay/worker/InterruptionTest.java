@@ -131,9 +131,9 @@ class InterruptionTest {
     }
   }
 
-  /** The calls of an undisturbed run. */
-  private int callsOf(Scenario scenario) throws Exception {
-    try (Attempt attempt = new Attempt(scenario, "count-" + scenario)) {
+  /** The calls of an undisturbed run. The tests of this class run at the same time. */
+  private int callsOf(Scenario scenario, String how) throws Exception {
+    try (Attempt attempt = new Attempt(scenario, "%s-%s-undisturbed".formatted(scenario, how))) {
       attempt.group.startWorker();
       attempt.assertDone(attempt.run());
       return attempt.group.servers.calls();
@@ -152,7 +152,7 @@ class InterruptionTest {
   private void tryEverywhere(List<Scenario> scenarios, String how, Trial trial) throws Exception {
     List<Callable<Void>> trials = new ArrayList<>();
     for (Scenario scenario : scenarios) {
-      int calls = callsOf(scenario);
+      int calls = callsOf(scenario, how);
       for (int call = 1; call <= calls; call++) {
         for (Moment moment : Moment.values()) {
           int at = call;
