@@ -1,6 +1,7 @@
 # Sourced by ./backstay: all tests of all modules, their tools, and one honest closing line.
 
 readonly tools_file=$root/deployment/test-tools.txt
+readonly reason_lines=15
 
 # Sets missing_tools and missing_packages from test-tools.txt.
 find_missing_tools() {
@@ -60,6 +61,11 @@ run_quick_tests() {
     -DexcludedGroups=slow -pl cli -am test
 }
 
+# Prints the beginning of what each failed test says, so that the reason is known where only this output is kept.
+show_failures() {
+  grep -E -A "$reason_lines" 'Time elapsed: .* <<< (FAILURE|ERROR)!$' "$1" | cut -c 1-400 >&2
+}
+
 # Runs Maven with $2 and so on, shows what matters and prints the closing line. Its log is $1.
 run_maven() {
   local log=$1 code=0 start passed failed skipped
@@ -76,6 +82,7 @@ run_maven() {
   ((passed + failed > 0)) || code=1
   ! grep -qE 'There was a timeout|forked VM terminated|Crashed tests' "$log" || code=1
   exec 9>&-
+  ((failed == 0)) || show_failures "$log"
   ((code == 0)) || say "the build did not end well: see above and $log"
   printf 'tests took %d min %d s\n%d passed, %d failed, %d skipped\n' \
     $((SECONDS / 60)) $((SECONDS % 60)) "$passed" "$failed" "$skipped"
