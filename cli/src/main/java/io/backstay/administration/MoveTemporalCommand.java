@@ -113,7 +113,8 @@ public final class MoveTemporalCommand extends ShellCommand {
               .found("workers on other hosts: " + String.join(", ", without))
               .next(
                   "on the first host: backstay server remove NAME for each of them, then this"
-                      + " command. Hosts that join later get the key"));
+                      + " command. Then give each host a new worker, which gets the key: backstay"
+                      + " host invite HOST --workers 1 --archives 0"));
     }
   }
 

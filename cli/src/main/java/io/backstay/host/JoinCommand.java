@@ -211,12 +211,16 @@ public final class JoinCommand extends ShellCommand {
       SmallFile.replace(
           layout.certificates().resolve(Names.require("server", certificate.getKey()) + ".crt"),
           bytes(certificate.getValue()));
-    List<ServerRecord> servers = new ArrayList<>(welcome.own());
-    present.stream()
-        .flatMap(its -> its.servers().stream())
-        // Servers that were removed from the group meanwhile are in neither list.
-        .filter(its -> welcome.others().stream().anyMatch(one -> one.name().equals(its.name())))
-        .forEach(servers::add);
+    // Commands on this host use the certificate of its first server. So servers that already belong
+    // to the group come first. Those that were removed from it meanwhile are in neither list.
+    List<ServerRecord> servers =
+        new ArrayList<>(
+            present.stream()
+                .flatMap(its -> its.servers().stream())
+                .filter(
+                    its -> welcome.others().stream().anyMatch(one -> one.name().equals(its.name())))
+                .toList());
+    servers.addAll(welcome.own());
     String address = HostPort.parse(welcome.own().getFirst().address()).host();
     return GroupFile.joined(
             welcome.group(),
