@@ -87,6 +87,9 @@ import java.util.stream.Collectors;
  * io.backstay.policy}.
  */
 public final class Planner implements PlanActivities {
+  private static final Set<String> BACKUPS =
+      Set.of(FullBackup.class.getSimpleName(), HashBackup.class.getSimpleName());
+
   private final ServerCalls calls;
   private final ServersAsked asked;
   private final PointLookup points;
@@ -150,7 +153,13 @@ public final class Planner implements PlanActivities {
         // There is no point to compare with yet, for example after a volume was added.
         String other = unsaved.contains(volume) ? FullBackup.class.getSimpleName() : null;
         RunInput each = read(other == null ? type : RunType.named(other).orElseThrow(), fields);
-        runs.add(new ForEachPlan.Each(volume, each.workflowId(), each.summary(), fields, other));
+        String machine =
+            BACKUPS.contains(input.run())
+                ? view.volumes().get(volume).source().machine().orElse(null)
+                : null;
+        runs.add(
+            new ForEachPlan.Each(
+                volume, each.workflowId(), each.summary(), fields, other, machine));
       }
       return new ForEachPlan(
           head(),

@@ -6,7 +6,9 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.CatalogView;
+import java.time.Instant;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -30,12 +32,18 @@ public record ForEachPlan(
   /**
    * @param input of the run, as JSON
    * @param other workflow type, if it differs from that of the plan; null otherwise
+   * @param machine equal for the backups of all disks of one virtual machine; null for other runs
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
   public record Each(
-      String volume, String workflowId, String summary, Map<String, Object> input, String other) {
+      String volume,
+      String workflowId,
+      String summary,
+      Map<String, Object> input,
+      String other,
+      String machine) {
     public Each(String volume, String workflowId, String summary, Map<String, Object> input) {
-      this(volume, workflowId, summary, input, null);
+      this(volume, workflowId, summary, input, null, null);
     }
   }
 
@@ -72,6 +80,26 @@ public record ForEachPlan(
                         ? "there is no volume"
                         : "there are "
                             + names.stream().sorted().collect(Collectors.joining(", ")))));
+  }
+
+  /**
+   * The backups of disks whose new points are older than that of another disk of the same virtual
+   * machine. That happens if the machine or the storage stops between the two.
+   *
+   * @param times of the new points, by volume
+   */
+  public ForEachPlan behind(Map<String, Instant> times) {
+    Map<String, Instant> newest = new HashMap<>();
+    for (Each each : runs)
+      if (each.machine() != null && times.containsKey(each.volume()))
+        newest.merge(
+            each.machine(), times.get(each.volume()), (one, two) -> one.isAfter(two) ? one : two);
+    List<Each> behind =
+        runs.stream()
+            .filter(each -> each.machine() != null && times.containsKey(each.volume()))
+            .filter(each -> times.get(each.volume()).isBefore(newest.get(each.machine())))
+            .toList();
+    return new ForEachPlan(head, volume, run, behind, null);
   }
 
   /**

@@ -14,6 +14,7 @@ import io.temporal.workflow.Promise;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -32,6 +33,7 @@ final class ChildRuns<R> {
   private final RunNotes notes;
   private final Class<R> result;
   private final Predicate<R> didSomething;
+  private final Map<String, R> results = new HashMap<>();
   private final List<String> done = new ArrayList<>();
   private final List<String> nothingToDo = new ArrayList<>();
   private final Map<String, String> failed = new TreeMap<>();
@@ -47,6 +49,11 @@ final class ChildRuns<R> {
     return done;
   }
 
+  /** By volume, of those that did not fail. */
+  Map<String, R> results() {
+    return results;
+  }
+
   /** Volumes for which there was nothing to do. */
   List<String> nothingToDo() {
     return nothingToDo;
@@ -57,8 +64,13 @@ final class ChildRuns<R> {
     return failed;
   }
 
-  /** Returns when all children have ended. */
+  /**
+   * Returns when all children have ended. Another call, with some of the same volumes, repeats
+   * their runs.
+   */
   void run(ForEachPlan plan) {
+    over = 0;
+    plan.runs().stream().map(Each::volume).forEach(this::forget);
     notes.at("running " + plan.words());
     plan.missing().forEach(name -> failed.put(name, "there is no volume of this name"));
     Deque<Each> left = new ArrayDeque<>(plan.runs());
@@ -67,12 +79,19 @@ final class ChildRuns<R> {
     Promise.allOf(lanes).get();
   }
 
+  private void forget(String volume) {
+    results.remove(volume);
+    done.remove(volume);
+    nothingToDo.remove(volume);
+  }
+
   private void runAll(ForEachPlan plan, Deque<Each> left) {
     while (!left.isEmpty()) {
       Each each = left.poll();
       try {
         String type = each.other() == null ? plan.run() : each.other();
         R its = ChildRun.run(type, each.workflowId(), each.summary(), each.input(), result);
+        results.put(each.volume(), its);
         (didSomething.test(its) ? done : nothingToDo).add(each.volume());
       } catch (TemporalFailure e) {
         if (e instanceof CanceledFailure && isCancelled()) throw e;

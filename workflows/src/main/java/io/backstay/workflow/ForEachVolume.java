@@ -7,7 +7,9 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.ForEachPlan;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
+import java.time.Instant;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -115,6 +117,13 @@ public interface ForEachVolume extends Run {
 
   /** Starts one child workflow per volume: see {@link ChildRuns}. */
   final class Workflow extends StepwiseRun implements ForEachVolume {
+    /** A machine that stops again during each backup is not waited for. */
+    private static final int REPEATS_MAX = 3;
+
+    private static final String BEHIND =
+        "the virtual machine was stopped or started during the backup, so the points of its disks"
+            + " are of different moments. Next: repeat the backup";
+
     public Workflow() {
       super(OperationKind.FOR_EACH_VOLUME);
     }
@@ -125,9 +134,26 @@ public interface ForEachVolume extends Run {
       ForEachPlan plan = steps.plan(choices -> choices.forEachVolume(input));
       ChildRuns<Object> runs = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
       runs.run(plan);
+      ForEachPlan behind = plan.behind(times(runs));
+      for (int i = 0; i < REPEATS_MAX && !behind.runs().isEmpty(); i++) {
+        runs.run(behind);
+        behind = plan.behind(times(runs));
+      }
+      behind.runs().forEach(each -> runs.failed().put(each.volume(), BEHIND));
       if (!runs.failed().isEmpty()) throw RefusalFailure.of(plan.refusal(runs.failed()));
       steps.notes().over();
       return new Result(input.run(), runs.done(), runs.nothingToDo());
+    }
+
+    /** Of the points that backups made, by volume. */
+    private static Map<String, Instant> times(ChildRuns<Object> runs) {
+      Map<String, Instant> times = new HashMap<>();
+      runs.results()
+          .forEach((volume, result) -> {
+            if (result instanceof Map<?, ?> fields && fields.get("time") instanceof String time)
+              times.put(volume, Instant.parse(time));
+          });
+      return times;
     }
   }
 }

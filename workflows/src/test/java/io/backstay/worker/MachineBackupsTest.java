@@ -1,0 +1,47 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.seam.Devices;
+import io.backstay.seam.SourceIdentity;
+import io.backstay.workflow.ForEachVolume;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Backups of all disks of a virtual machine (rule V1). */
+class MachineBackupsTest {
+  private final TestGroup group = TestGroup.start();
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private void protect(String volume, String machine) {
+    group.servers.protect(volume, 1);
+    String disk = "vm:%s/%s".formatted(machine, volume);
+    var source = new SourceIdentity(Devices.DISK_OF_VM + machine + ":" + volume, "");
+    group.servers.protect(
+        group.servers.recordAt("c0", volume).orElseThrow().withSource(disk, source));
+  }
+
+  @Test
+  void disksOfDifferentMomentsAreBackedUpAgainAndThenTheRunFails() throws Exception {
+    protect("web-vda", "web");
+    protect("web-vdb", "web");
+    protect("db-vda", "db");
+    var backup = new ForEachVolume.Input("*-vd*", "HashBackup", null);
+    group.servers.interrupt((_, _, _) -> group.time.jump(Duration.ofMillis(1)), (_, _, _) -> {});
+    assertThat(group.refused(backup).found())
+        .startsWith("web-vd")
+        .contains("different moments")
+        .doesNotContain("db-vda");
+    assertThat(points("db-vda")).isEqualTo(2);
+    assertThat(points("web-vda") + points("web-vdb")).as("repeated").isEqualTo(2 + 2 + 3);
+  }
+
+  private int points(String volume) {
+    return group.servers.points(volume).size();
+  }
+}
