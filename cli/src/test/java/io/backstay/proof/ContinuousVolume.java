@@ -66,9 +66,14 @@ final class ContinuousVolume extends WrittenVolume {
     return writer().client();
   }
 
-  /** Makes a full backup at each archive. After that, the log goes there. */
+  /**
+   * Makes a full backup, and waits for its replications to the other archives. They hold a point
+   * until they end.
+   */
   void backUp() {
-    for (String archive : archives) group.succeed("backup", "full", name, "--archive", archive);
+    group.succeed("backup", "full", name);
+    for (String archive : archives.subList(1, archives.size()))
+      group.succeed("run", "wait", "replicate/%s/%s".formatted(name, archive));
   }
 
   @Override

@@ -93,7 +93,10 @@ record ReplicateWork(
     return new Conclusion<>(
         result,
         before ->
-            ended(shared(before, replicate.archive(), gid), operation.operation(), replicate));
+            ended(
+                shared(before, replicate.archive(), result.gid()),
+                operation.operation(),
+                replicate));
   }
 
   /**

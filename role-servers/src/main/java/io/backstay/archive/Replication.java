@@ -97,10 +97,17 @@ final class Replication {
       Set<Mark> marks = theirs.stream().map(Mark::of).collect(Collectors.toSet());
       if (before == null) before = marks;
       List<Point> mine = at.points().of(volume).points();
-      if (mine.stream().anyMatch(one -> one.gid() == gid && marks.contains(Mark.of(one)))) {
+      // A later point is enough: after a backup of its own, the other archive cannot get this one.
+      Optional<Point> reached =
+          mine.stream().filter(one -> one.gid() >= gid && marks.contains(Mark.of(one))).findFirst();
+      if (reached.isPresent()) {
         int more = marks.size() - before.size();
         return new Replicated(
-            way, gid, Math.max(0, more), operation.bytesSent(), operation.seconds());
+            way,
+            reached.get().gid(),
+            Math.max(0, more),
+            operation.bytesSent(),
+            operation.seconds());
       }
       step(mine, theirs, marks, gid);
     }

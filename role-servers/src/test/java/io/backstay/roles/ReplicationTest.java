@@ -179,6 +179,29 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
+  /** For example by a backup of its own. It can never get the older point then. */
+  @Test
+  void aReplicationIsDoneIfTheOtherArchiveGotALaterPointMeanwhile() throws Exception {
+    begin();
+    goBy(record.withArchive("a1"));
+    group.otherArchive.die();
+    long wanted = source.newest();
+    group.archive.start("early", 0, new Work.Replicate("a1", 0));
+    snapshots(1);
+    group.archive.die();
+    group.otherArchive.start();
+    done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 20);
+    LoggedSource.await(() -> !replicas().isEmpty());
+    group.otherArchive.die();
+    group.archive.start();
+    snapshots(1);
+    group.otherArchive.start();
+
+    OperationReport early = group.archive.await("early");
+    assertThat(early.state()).as("%s", early).isEqualTo(OperationReport.State.DONE);
+    assertThat(((WorkResult.Replicated) early.result().orElseThrow()).gid()).isGreaterThan(wanted);
+  }
+
   /** Rule L9: all archives get the new size first. */
   @Test
   void aVolumeThatGrewSinceIsReplicatedByDiffs() throws Exception {
