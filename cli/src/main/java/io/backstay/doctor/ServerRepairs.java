@@ -50,7 +50,7 @@ final class ServerRepairs {
               || problem.kind() == Problem.Kind.FILE_DELETED;
       if (!isOfGroup) continue;
       if (problem.remedy().task().isPresent()) {
-        if (problem.isOfServerFiles()) throw byHand(problem);
+        if (problem.blocksOtherRepairs()) throw byHand(problem);
         shell.output().say("to do by hand: " + problem.remedy().task().get());
         continue;
       }

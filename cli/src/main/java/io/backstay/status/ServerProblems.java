@@ -169,7 +169,9 @@ final class ServerProblems {
             ? start
                 + ". If it is lost for good, this host can take over: backstay kit restore &&"
                 + " backstay recover run"
-            : start);
+            : start
+                + ". If it is lost for good, a new machine can replace it: backstay host invite "
+                + host);
   }
 
   private boolean isOverloaded() {

@@ -103,6 +103,19 @@ class ServerRepairsTest {
   }
 
   @Test
+  void aDeadHostKeepsNobodyFromRepairingTheRest() throws Exception {
+    repairs(false).repair(found(problem("a1", Remedy.byHand("start h2")), away("p0", UP)));
+    assertThat(ran).containsExactly("up");
+  }
+
+  @Test
+  void aDiskThatIsNotMountedComesFirst() {
+    Diagnosis found = found(away("p0", UP), problem("a0", Remedy.byHand("mount its disk", UP)));
+    assertThatThrownBy(() -> repairs(true).repair(found)).hasMessageContaining("by hand first");
+    assertThat(ran).isEmpty();
+  }
+
+  @Test
   void aDiskThatFillsKeepsNobodyFromRepairingTheRest() throws Exception {
     Problem full =
         new Problem(

@@ -250,20 +250,14 @@ public record Problem(
     };
   }
 
-  /** Whether other servers can only be repaired after a person has repaired this one. */
-  public boolean isOfServerFiles() {
-    return switch (kind) {
-      case CATALOG_AWAY,
-          CATALOG_LOST,
-          STORAGE_AWAY,
-          STORAGE_LOST,
-          PROXY_AWAY,
-          PROXY_LOST,
-          ARCHIVE_AWAY,
-          ARCHIVE_LOST ->
-          on.volume().isEmpty();
-      default -> false;
-    };
+  /**
+   * Whether other repairs have to wait for this one. All runs need the catalog, and 'up' waits for
+   * each server of its host. A server of another host blocks nothing.
+   */
+  public boolean blocksOtherRepairs() {
+    return on.volume().isEmpty()
+        && (kind == Kind.CATALOG_AWAY
+            || remedy.steps().stream().anyMatch(Step.Up.class::isInstance));
   }
 
   /** The name of the volume, else of the server or the schedule, else "group". */
