@@ -17,12 +17,15 @@ import io.backstay.status.StatusReport;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
 import io.backstay.vm.VirtualMachine.Disk;
+import io.backstay.worker.CatalogSchedules;
 import io.backstay.workflow.AddVolume;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -190,7 +193,9 @@ public final class VmCommands {
     public Integer call() throws Exception {
       VirtualMachine machine = machine();
       GroupFile group = shell.group();
+      String policy = name(machine.name(), Names.CHARACTERS_MAX);
       List<String> volumes = new ArrayList<>();
+      List<String> uncovered;
       try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
         Map<String, String> known = new TreeMap<>();
         connection
@@ -200,7 +205,11 @@ public final class VmCommands {
             .values()
             .forEach(record -> known.put(record.device(), record.volume()));
         RunStarter starter = new RunStarter(shell.forStep(), connection, group);
-        List<String> wanted = new ArrayList<>(wanted(machine));
+        // Disks that were added earlier come first: the others get their archives and moments.
+        Set<String> wanted =
+            new LinkedHashSet<>(
+                new VmDisk(machine.uuid(), Definition.TARGET).targetsIn(known.keySet()));
+        wanted.addAll(wanted(machine));
         wanted.add(Definition.TARGET);
         for (String target : wanted) {
           String path = new VmDisk(machine.uuid(), target).path();
@@ -214,9 +223,17 @@ public final class VmCommands {
             archives = connection.servers(group).catalog().volumes().get(volume).archives();
           volumes.add(volume);
         }
+        uncovered = uncovered(new CatalogSchedules(connection.servers(group)), policy, volumes);
       }
-      String all = volume(machine.name(), "*");
-      int exit = interval == null ? 0 : backUp(all);
+      // Not "web-*", which also matches the disks of a machine "web-2".
+      String all = String.join(",", volumes);
+      if (!uncovered.isEmpty())
+        shell
+            .output()
+            .say(
+                "policy %s does not back up %s. Remove it, and add it again with: --volumes %s"
+                    .formatted(policy, String.join(", ", uncovered), all));
+      int exit = interval == null ? 0 : backUp(policy, all);
       if (exit != 0) return exit;
       shell
           .output()
@@ -228,14 +245,25 @@ public final class VmCommands {
                           machine.name(),
                           String.join(", ", volumes),
                           interval == null
-                              ? "next: backstay backup full '%s'".formatted(all)
+                              ? "next: backstay backup full " + all
                               : "backed up every " + interval));
       return 0;
     }
 
+    /** Volumes that this policy leaves out, for example a new disk; none if it does not exist. */
+    private static List<String> uncovered(
+        CatalogSchedules schedules, String policy, List<String> volumes)
+        throws RefusedException, IOException, InterruptedException {
+      return schedules.all().stream()
+          .filter(one -> one.policy().equals(Optional.of(policy)))
+          .map(one -> Names.matching(one.volumes()).asMatchPredicate())
+          .flatMap(covers -> volumes.stream().filter(covers.negate()))
+          .distinct()
+          .toList();
+    }
+
     /** Now and later. */
-    private int backUp(String all) {
-      String policy = all.substring(0, all.length() - "-*".length());
+    private int backUp(String policy, String all) {
       int exit =
           commands.run(
               shell.forStep(), "policy", "add", policy, "--volumes", all, "--every", interval);
@@ -294,11 +322,14 @@ public final class VmCommands {
           null);
     }
 
-    /** Names of virtual machines may have characters that those of volumes have not. */
     static String volume(String machine, String target) {
+      return name(machine, Names.CHARACTERS_MAX - target.length() - 1) + "-" + target;
+    }
+
+    /** Names of virtual machines may have characters that those of volumes have not. */
+    private static String name(String machine, int charactersMax) {
       String name = machine.replaceAll("[^A-Za-z0-9_-]", "-").replaceAll("^[_-]+", "");
-      int room = Names.CHARACTERS_MAX - target.length() - 1;
-      return Names.shortened(name.isEmpty() ? "vm" : name, room) + "-" + target;
+      return Names.shortened(name.isEmpty() ? "vm" : name, charactersMax);
     }
   }
 }
