@@ -18,9 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A group on four hosts, installed from the package, and an operator on a fifth one. Each host
- * loses its power, the network between each two is cut, and two hosts are lost with their disks.
- * Clients write all the time, and all acknowledged data are compared. Prints the times for the
- * table of docs/operations.md.
+ * loses its power, the network between each two is cut, hosts are upgraded, and two hosts are lost
+ * with their disks. Clients write all the time, and all acknowledged data are compared. Prints the
+ * times for the table of docs/operations.md.
  */
 @Slow
 @EnabledIfSystemProperty(named = "backstay.long", matches = "true")
@@ -65,6 +65,7 @@ class LostHostsTest {
 
       for (String host : HOSTS.reversed()) timed(host + " loses its power", () -> restart(host));
       timed("the network is cut between each two hosts", this::cutEach);
+      timed("the hosts are upgraded one after the other", this::upgrade);
       for (HostVolume volume : volumes) volume.assertPointsAreWhatWasWritten(random);
 
       timed("h2 is lost with its disk", () -> replace(volumes.get(1)));
@@ -140,6 +141,29 @@ class LostHostsTest {
         Time.system().sleep(CUT);
         hosts.succeed("join", HOSTS.get(i), HOSTS.get(k));
       }
+    awaitHealthy("h1");
+  }
+
+  /** The later version is the same program with another build id (rule N12). */
+  private void upgrade() throws IOException, InterruptedException {
+    String upgrade = "backstay host upgrade --yes";
+    String build = "/usr/lib/backstay/.app/current/build";
+    String install = "cp -n %1$s /former; echo 11111111 >%1$s".formatted(build);
+    assertThat(hosts.run("h2", install, upgrade).err()).contains("h1 has the catalog");
+    hosts.succeed("h4", List.of("backstay down"));
+    assertThat(hosts.run("h1", install, upgrade).err()).contains("a3 on h4 does not answer");
+    hosts.succeed("h4", List.of("backstay up"));
+    awaitHealthy("h4");
+    for (String host : List.of("h1", "h2")) hosts.succeed(host, List.of(upgrade));
+    assertThat(hosts.run("h1", "backstay host upgrade --finish").err())
+        .contains("on h3", "on h4")
+        .doesNotContain("on h2");
+    awaitHealthy("h1");
+
+    for (String host : List.of("h2", "h1")) // back to the former version
+    hosts.succeed(host, List.of("cp /former " + build, "backstay server restart --yes"));
+    assertThat(hosts.succeed("h1", List.of("backstay -o json server list")))
+        .doesNotContain("11111111");
     awaitHealthy("h1");
   }
 

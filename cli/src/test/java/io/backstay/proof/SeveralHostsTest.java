@@ -17,12 +17,15 @@ class SeveralHostsTest {
   @Test
   void anInvitedHostStoresCopiesAndTakesOverFromTheFirst() throws Exception {
     try (RealHosts hosts = RealHosts.up(scratch, "h1", "h2")) {
+      hosts.succeed("h1", List.of("backstay up --address h1"));
+      assertThat(hosts.run("h1", "backstay host invite h2").err())
+          .as("rule N5")
+          .contains("there is no recovery kit");
       String line =
           hosts
               .succeed(
                   "h1",
                   List.of(
-                      "backstay up --address h1 >&2",
                       "echo 'a long passphrase' >pass",
                       "backstay kit write first.kit --passphrase-file pass >&2",
                       "head -c 32M /dev/urandom >disk.img",
@@ -57,13 +60,12 @@ class SeveralHostsTest {
       hosts.succeed("h1", List.of("backstay primary set vol0 a1"));
       String bytes = hosts.succeed("h1", List.of("sha256sum <disk.img"));
 
+      String takeOver = "backstay kit restore --passphrase-file pass";
+      assertThat(hosts.run("h2", "echo 'a long passphrase' >pass", takeOver).err())
+          .contains("the first host of the group works");
+
       hosts.succeed("kill", "h1");
-      hosts.succeed(
-          "h2",
-          List.of(
-              "echo 'a long passphrase' >pass",
-              "backstay kit restore --passphrase-file pass",
-              "backstay recover run --yes"));
+      hosts.succeed("h2", List.of(takeOver, "backstay recover run --yes"));
       assertThat(hosts.succeed("h2", List.of("sha256sum <disk.img"))).isEqualTo(bytes);
 
       hosts.succeed("up", "h1");

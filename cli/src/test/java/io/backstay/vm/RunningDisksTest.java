@@ -3,6 +3,7 @@ package io.backstay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.command.Tools;
 import io.backstay.device.LinuxDevices;
 import io.backstay.hook.Hooks;
@@ -19,6 +20,7 @@ import io.backstay.supervisor.ProcessIdentity;
 import io.backstay.supervisor.ProcessTable;
 import io.backstay.twin.Slow;
 import io.backstay.vm.Definition.NewDisk;
+import io.backstay.vm.Libvirt.QemuCommand;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -32,10 +34,13 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Rules V1, V5 and V6, with a real virtual machine that writes all the time. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -140,6 +145,58 @@ class RunningDisksTest {
     assertThat(freeze(0).since(earlier)).isEmpty();
     freeze(0).committed();
     freeze(1).committed();
+  }
+
+  /** Otherwise a backup would leave out what the guest wrote (rule V4). */
+  @ParameterizedTest
+  @ValueSource(strings = {"clear", "disable", "remove", "remove add"})
+  void aBitmapThatSomebodyChangedIsNotUsed(String commands) throws Exception {
+    List<FrozenDisk> before = List.of(freeze(0), freeze(1));
+    ChangeStamp earlier = before.getFirst().moment().orElseThrow().stamp();
+    before.forEach(FrozenDisk::committed);
+    Libvirt libvirt = new Libvirt(new Tools(machine.path()));
+    String uuid = machine.virsh("domuuid", "web");
+    JsonNode first =
+        libvirt.qemu(uuid, new QemuCommand("query-block", Map.of())).getFirst().at("/0/inserted");
+    for (JsonNode bitmap : first.path("dirty-bitmaps")) {
+      Map<String, Object> which =
+          Map.of("node", first.path("node-name").asText(), "name", bitmap.path("name").asText());
+      for (String command : commands.split(" "))
+        libvirt.qemu(uuid, new QemuCommand("block-dirty-bitmap-" + command, which));
+    }
+    machine.awaitWrites(20);
+
+    List<FrozenDisk> now = List.of(freeze(0), freeze(1));
+    List<Boolean> trusted = now.stream().map(disk -> disk.since(earlier).isPresent()).toList();
+    now.forEach(FrozenDisk::committed);
+    assertThat(trusted)
+        .as("the changed bitmap, and that of the other disk")
+        .containsExactly(false, true);
+  }
+
+  /** QEMU would crash when the backup ends (rule V5). */
+  @Test
+  void disksWithIothreadsAreRefusedOnAnOldQemu() throws Exception {
+    Assumptions.assumeTrue(new Libvirt(new Tools(machine.path())).qemuVersion() < 10);
+    Path file = Files.write(machine.directory().resolve("threads.img"), new byte[1 << 20]);
+    String description =
+        """
+        <domain type='qemu'><name>threads</name><memory unit='MiB'>32</memory>
+          <iothreads>1</iothreads><os><type arch='x86_64' machine='pc'>hvm</type></os>
+          <devices><disk type='file' device='disk'><driver name='qemu' type='raw' iothread='1'/>
+            <source file='%s'/><target dev='vda' bus='virtio'/></disk></devices>
+        </domain>
+        """;
+    Path xml = machine.directory().resolve("threads.xml");
+    machine.virsh("create", Files.writeString(xml, description.formatted(file)).toString());
+    try {
+      String disk = new VmDisk(machine.virsh("domuuid", "threads"), "vda").path();
+      assertThatThrownBy(() -> devices.freeze(disk, List.of(disk)))
+          .isInstanceOf(CannotFreezeException.class)
+          .hasMessageContaining("iothreads");
+    } finally {
+      machine.virsh("destroy", "threads");
+    }
   }
 
   /** Its start is not delayed, and nothing of before is used then (rules V4 and V5). */

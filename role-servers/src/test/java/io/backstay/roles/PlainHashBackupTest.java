@@ -39,6 +39,7 @@ import org.junit.jupiter.api.Timeout;
 class PlainHashBackupTest {
   private static final int BYTES = 6 * MIB + 8192 + 512;
   private static final int BLOCK = 64 << 10;
+  private static final String IMAGE = "/state/volumes/vol0/image-000000.raw";
 
   private final TwinGroup group = new TwinGroup();
   private final Random random = new Random(3);
@@ -192,6 +193,38 @@ class PlainHashBackupTest {
     assertThat(Payload.checksumsOf(ByteBuffer.wrap(content, at, BLOCK))).isEqualTo(before);
     hash();
     assertPoints(group.archive, 0L, 1L, 2L);
+  }
+
+  /** A bitmap would leave out the damaged range, because the guest did not write it (rule V3). */
+  @Test
+  void aBitmapIsNotUsedWhileStoredDataAreDamaged() throws Exception {
+    begin();
+    group.storage.disk.reportChanges(offset -> offset < MIB ? offset : BYTES);
+    change(0, 4096);
+    WorkResult.BackedUp first = hashed();
+    assertThat(first.bytesRead()).isEqualTo(MIB);
+
+    group.archive.disk.rot(IMAGE, 4 * MIB + 100, 1);
+    group.archive.start("verify", ++epoch, new Work.Verify(first.gid(), 0));
+    assertThat(TwinGroup.refusal(group.archive.await("verify")))
+        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+    WorkResult.BackedUp second = hashed();
+    assertThat(second.bytesRead()).isEqualTo(BYTES);
+    done(group.archive, "verify", new Work.Verify(second.gid(), 0));
+  }
+
+  /** The bitmap begins at the last backup, which went to another archive (rule V3). */
+  @Test
+  void aBitmapIsNotUsedForAnArchiveWithAnOlderPoint() throws Exception {
+    beginAtTwoArchives();
+    group.otherArchive.disk.directory("/restore").list();
+    long shared = full();
+    done(group.archive, "replicate", new Work.Replicate("a1", 0));
+    change(MIB, 4096);
+    hash();
+    group.storage.disk.reportChanges(_ -> BYTES);
+    long newest = kept(sent("a1", new Work.HashBackup("a1", group.otherArchive.address, 0)));
+    assertPoints(group.otherArchive, shared, newest);
   }
 
   /** Rule L10. */

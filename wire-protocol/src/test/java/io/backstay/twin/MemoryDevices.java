@@ -6,6 +6,7 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.DeviceStack;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Emptiness;
+import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.InUseException;
 import io.backstay.seam.UnusablePathException;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -109,6 +111,18 @@ final class MemoryDevices implements Devices {
           MemoryFile copy = file.copy(disk.nextInode());
           return Optional.of(MemoryBlockDevice.readOnly(open(path, copy), copy.sizeBytes()));
         });
+  }
+
+  @Override
+  public Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
+    return freeze(path).map(device -> new Frozen(device, disk.bitmap()));
+  }
+
+  private record Frozen(BlockDevice device, Optional<Changes> bitmap) implements FrozenDisk {
+    @Override
+    public Optional<Changes> since(ChangeStamp earlier) {
+      return bitmap;
+    }
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.backstay.twin;
 
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
+import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.Guard;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.SharedMemories;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -47,6 +49,7 @@ public final class MemoryDisk {
   private long capacityBytes = Long.MAX_VALUE;
   private long fileSystemBytes = Long.MAX_VALUE;
   private boolean reflinks;
+  private volatile Optional<FrozenDisk.Changes> bitmap = Optional.empty();
   private boolean stamps = true;
   private boolean faultsAct = true;
   private final Map<String, MemoryShared.Pages> shared = new TreeMap<>();
@@ -204,6 +207,12 @@ public final class MemoryDisk {
     locked(() -> reflinks = can);
   }
 
+  /** From now on, frozen files say that only this has changed, like disks of a virtual machine. */
+  public void reportChanges(FrozenDisk.Changes changes) {
+    canFreeze(true);
+    bitmap = Optional.of(changes);
+  }
+
   /** Sets whether there is evidence of writes. By default, there is. */
   public void canStamp(boolean can) {
     locked(() -> stamps = can);
@@ -268,6 +277,10 @@ public final class MemoryDisk {
 
   DiskFaults faults() {
     return faultsAct ? faults : DiskFaults.NONE;
+  }
+
+  Optional<FrozenDisk.Changes> bitmap() {
+    return bitmap;
   }
 
   boolean reflinks() {
