@@ -42,6 +42,7 @@ final class ServerRepairs {
   List<String> repair(Diagnosis found) throws RefusedException, IOException, InterruptedException {
     Set<Step> steps = new LinkedHashSet<>();
     Set<String> replaced = new TreeSet<>();
+    Set<String> tasks = new LinkedHashSet<>();
     boolean isUp = false;
     for (Problem problem : found.problems()) {
       boolean isOfGroup =
@@ -51,7 +52,7 @@ final class ServerRepairs {
       if (!isOfGroup) continue;
       if (problem.remedy().task().isPresent()) {
         if (problem.blocksOtherRepairs()) throw byHand(problem);
-        shell.output().say("to do by hand: " + problem.remedy().task().get());
+        tasks.add(problem.remedy().task().get());
         continue;
       }
       if (problem.remedy().steps().stream().anyMatch(Step.OnHost.class::isInstance)) {
@@ -65,6 +66,7 @@ final class ServerRepairs {
         isUp |= step instanceof Step.Up;
       }
     }
+    for (String task : tasks) shell.output().say("to do by hand: " + task);
     if (isUp) steps.add(new Step.Up(List.copyOf(replaced)));
     for (Step step : steps) take(step);
     return steps.stream().map(Step::command).toList();

@@ -59,7 +59,7 @@ final class ServerRules {
                   volumes.size(),
                   volumes.stream().limit(NAMED_MAX).collect(Collectors.joining(", ")),
                   volumes.size() > NAMED_MAX ? " and others" : ""),
-          "backstay server drain " + server);
+          "backstay server drain %s; if it is lost for good, add --accept-gap".formatted(server));
     Optional<ScheduleRecord> schedule =
         state.schedules().values().stream()
             .filter(one -> one.with().containsValue(server))

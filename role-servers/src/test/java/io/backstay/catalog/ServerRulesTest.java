@@ -30,7 +30,8 @@ class ServerRulesTest {
   void aServerThatAVolumeNeedsStays() {
     Refusal refusal = refused(GROUP, "a0");
     assertThat(refusal.found()).isEqualTo("1 volumes depend on it: vol0");
-    assertThat(refusal.next()).isEqualTo("backstay server drain a0");
+    assertThat(refusal.next())
+        .isEqualTo("backstay server drain a0; if it is lost for good, add --accept-gap");
   }
 
   @Test
