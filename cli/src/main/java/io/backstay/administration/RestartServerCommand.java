@@ -46,7 +46,7 @@ public final class RestartServerCommand extends ShellCommand {
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       Servers servers = connection.servers(file);
       List<String> wanted =
-          names.isEmpty() ? outdated(ListVolumes.survey(connection, file)) : names;
+          names.isEmpty() ? outdatedHere(ListVolumes.survey(connection, file), file) : names;
       for (String name : wanted) requireHere(file, name);
       List<ServerRecord> records =
           file.servers().stream().filter(one -> wanted.contains(one.name())).toList();
@@ -67,6 +67,11 @@ public final class RestartServerCommand extends ShellCommand {
             server -> server.software().filter(its -> !its.equals(Version.software())).isPresent())
         .map(StatusReport.Server::name)
         .toList();
+  }
+
+  /** Those of them that run on this host: only they can be restarted from here. */
+  static List<String> outdatedHere(StatusReport report, GroupFile group) {
+    return outdated(report).stream().filter(group::has).toList();
   }
 
   private static void requireHere(GroupFile file, String name) throws RefusedException {

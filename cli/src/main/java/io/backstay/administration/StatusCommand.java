@@ -118,7 +118,7 @@ public final class StatusCommand extends ShellCommand {
     text.append("\n\n").append(servers(report));
     if (!RestartServerCommand.outdated(report).isEmpty())
       text.append(
-          "\nthis command is %s; to restart servers that run another version: backstay server restart"
+          "\nthis command is %s; to restart servers that run another version, on their host: backstay server restart"
               .formatted(Version.software()));
     else if (report.protocol() < Protocol.VERSION_MAX)
       text.append(

@@ -142,7 +142,7 @@ public final class UpCommand extends ShellCommand {
       GroupFile file = group.up(options, connection, message -> output.say("backstay: " + message));
       StatusReport report = connection.survey(file);
       double seconds = (shell.time().nanos() - begun) / 1e9;
-      List<String> outdated = RestartServerCommand.outdated(report);
+      List<String> outdated = RestartServerCommand.outdatedHere(report, file);
       if (!outdated.isEmpty())
         output.say(
             "backstay: still running another version: %s; to restart them one by one: backstay server restart"
