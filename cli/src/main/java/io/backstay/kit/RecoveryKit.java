@@ -68,9 +68,12 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     SortedMap<String, byte[]> files = new TreeMap<>();
     for (String name : KEPT) {
       if (!Files.exists(group.resolve(name))) continue;
-      try (Stream<Path> all = Files.walk(group.resolve(name))) {
+      // Another user can make links there, also in the place of a directory of his.
+      boolean isShared = name.equals(KeptFile.SHARED);
+      try (Stream<Path> all = Files.walk(group.resolve(name), isShared ? 1 : Integer.MAX_VALUE)) {
         for (Path file : all.filter(RecoveryKit::isKept).toList())
-          files.put(group.relativize(file).toString(), Files.readAllBytes(file));
+          if (!isShared || !Files.isSymbolicLink(file))
+            files.put(group.relativize(file).toString(), KeptFile.read(file));
       }
     }
     return new RecoveryKit(now, files);

@@ -204,6 +204,28 @@ class GroupFilesTest {
         .isNotEqualTo(Files.readString(layout.certificates().resolve("s0.crt")));
   }
 
+  /** Rule N11: the user of a proxy can write to certs/, and gets the files of his servers. */
+  @Test
+  void aLinkInThePlaceOfAKeyNeverComesBackAsTheFileToWhichItLed() throws Exception {
+    Path key = layout.certificates().resolve("p0.key");
+    String own = Files.readString(key);
+    Files.delete(key);
+    Files.createSymbolicLink(key, layout.authority().resolve("ca.key"));
+    new KitCopies(layout, Time.system()).look();
+    assertThat(RecoveryKit.of(directory, Instant.now()).files()).doesNotContainKey("certs/p0.key");
+    Files.delete(key);
+    restore();
+    assertThat(key).hasContent(own);
+  }
+
+  /** Rule N11: he could make it a link before root restores the kit. */
+  @Test
+  void aDirectoryAmongTheCertificatesIsNotInTheKit() throws Exception {
+    Path his = Files.createDirectory(layout.certificates().resolve("his"));
+    Files.writeString(his.resolve("job"), "* * * * * root id");
+    assertThat(RecoveryKit.of(directory, Instant.now()).files()).doesNotContainKey("certs/his/job");
+  }
+
   // ---- the copies at the archives
 
   private RecoveryKit at(String archive) throws Exception {
