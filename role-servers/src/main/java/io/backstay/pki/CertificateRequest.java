@@ -3,6 +3,7 @@ package io.backstay.pki;
 import io.backstay.authority.Pem;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
@@ -28,7 +29,7 @@ public final class CertificateRequest {
   public static byte[] of(String server, Path directory) throws IOException {
     Path request = directory.resolve(server + ".csr");
     Path key = CertificateFiles.named(server, directory).key();
-    if (Files.exists(request) && Files.exists(key)) return Files.readAllBytes(request);
+    if (isOurs(request) && Files.exists(key)) return Files.readAllBytes(request);
     KeyPair pair = CertificateAuthority.ecKey();
     byte[] made;
     try {
@@ -46,6 +47,13 @@ public final class CertificateRequest {
     CertificateFiles.publish(key, Pem.of(pair.getPrivate()));
     CertificateFiles.publish(request, made);
     return made;
+  }
+
+  /** The user of the servers can create files there, with a key that he knows (rule N11). */
+  private static boolean isOurs(Path request) throws IOException {
+    return Files.isRegularFile(request, LinkOption.NOFOLLOW_LINKS)
+        && Files.getOwner(request, LinkOption.NOFOLLOW_LINKS)
+            .equals(Files.getOwner(Path.of("/proc/self")));
   }
 
   /**

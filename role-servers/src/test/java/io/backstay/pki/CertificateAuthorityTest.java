@@ -2,6 +2,7 @@ package io.backstay.pki;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
@@ -215,5 +216,16 @@ class CertificateAuthorityTest {
 
   private CertificateAuthority at(Instant now) throws IOException {
     return CertificateAuthority.open(directory, "home", new FixedTime(now));
+  }
+
+  /** Rule N11: the user of a proxy can put files there before a host gets its next server. */
+  @Test
+  void aRequestThatAnotherUserMadeIsNeverSent() throws Exception {
+    assumeTrue(System.getProperty("user.name").equals("root"), "not root");
+    byte[] his = CertificateRequest.of("a2", directory);
+    assertThat(CertificateRequest.of("a2", directory)).isEqualTo(his);
+    Files.setAttribute(directory.resolve("a2.csr"), "unix:uid", 65534);
+    assertThat(CertificateRequest.key(CertificateRequest.of("a2", directory)))
+        .isNotEqualTo(CertificateRequest.key(his));
   }
 }
