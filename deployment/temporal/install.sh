@@ -14,7 +14,8 @@ source "$here/pin.env"
 home=${HOME:-/nonexistent}
 build=$(cat "$here"/*.go "$here"/go.mod "$here"/go.sum | sha256sum | cut -c1-12)
 cache=${XDG_CACHE_HOME:-$home/.cache}/backstay/temporal/$build/temporal
-in_data=${BACKSTAY_DIR:+$BACKSTAY_DIR/temporal/$build/temporal}
+# Not in temporal/, which may belong to the user of the server.
+in_data=${BACKSTAY_DIR:+$BACKSTAY_DIR/temporal-build/$build/temporal}
 proxy=${GOPROXY:-https://proxy.golang.org}
 proxy=${proxy%%[,|]*}
 

@@ -107,9 +107,19 @@ class TemporalInstallTest {
   @Test
   void anEarlierInstallationBelowTheDataDirectoryIsFound() throws IOException {
     Path earlier =
-        executable(temp.resolve("data/temporal").resolve(build()).resolve("temporal"), "exit");
+        executable(
+            temp.resolve("data/temporal-build").resolve(build()).resolve("temporal"), "exit");
     assertThat(script().with("BACKSTAY_DIR", temp.resolve("data")).run().out().strip())
         .isEqualTo(earlier.toString());
+  }
+
+  /** Rule N11: that directory may belong to the user of the server, and root runs the build. */
+  @Test
+  void nothingInTheDirectoryOfTheServerIsTakenForABuild() throws IOException {
+    executable(temp.resolve("data/temporal").resolve(build()).resolve("temporal"), "exit");
+
+    assertThat(script().with("BACKSTAY_DIR", temp.resolve("data")).run().out().strip())
+        .isEqualTo(installed().toString());
   }
 
   @Test
