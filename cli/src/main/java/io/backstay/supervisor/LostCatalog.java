@@ -131,7 +131,7 @@ public final class LostCatalog {
     if (Files.exists(kept)) putAside(kept);
     Files.createDirectories(kept);
     if (newest.isPresent())
-      SmallFile.replace(kept.resolve(COPY), SmallFile.read(newest.get().file()));
+      SmallFile.replaceBelowOther(kept.resolve(COPY), SmallFile.read(newest.get().file()));
     return newest.map(CatalogCopies.Found::confirmed);
   }
 
@@ -148,7 +148,7 @@ public final class LostCatalog {
     if (copy.isEmpty()) return;
     putAside(kept);
     Files.createDirectories(kept);
-    copy.get().store(FileDirectory.at(kept));
+    SmallFile.replaceBelowOther(kept.resolve(COPY), copy.get().encode());
   }
 
   private Path kept() {

@@ -24,6 +24,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -139,5 +141,37 @@ class LostCatalogTest {
     Files.writeString(layout.operator().resolve("catalog-copy"), "damaged");
     assertThatThrownBy(() -> lost().replace()).hasMessageContaining("no copy of the catalog");
     assertThat(kept).exists();
+  }
+
+  /** Rule N11: the catalog's user makes a link while root replaces the files. */
+  @Test
+  void theCopyIsNeverWrittenThroughALink(@TempDir Path ofRoot) throws Exception {
+    copy("p0", 7, NOON);
+    Files.delete(kept);
+    AtomicBoolean attacks = new AtomicBoolean(true);
+    CompletableFuture<Void> intruder =
+        CompletableFuture.runAsync(() -> {
+          while (attacks.get()) {
+            try {
+              Files.createSymbolicLink(kept, ofRoot);
+            } catch (IOException e) {
+              // It is there; he tries until it is put aside.
+            }
+          }
+        });
+    try {
+      for (int i = 0; i < 50; i++) {
+        try {
+          Files.deleteIfExists(kept.resolve(CatalogCopy.FILE));
+          lost().replace();
+        } catch (IOException e) {
+          // He can make it fail.
+        }
+        assertThat(ofRoot).isEmptyDirectory();
+      }
+    } finally {
+      attacks.set(false);
+      intruder.join();
+    }
   }
 }

@@ -7,13 +7,20 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /** Replaces small files of the group's directory atomically. Only their owner can read them. */
 public final class SmallFile {
+  private static final Set<StandardOpenOption> NEW =
+      Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+  private static final FileAttribute<?> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
   private SmallFile() {}
 
   /**
@@ -27,20 +34,42 @@ public final class SmallFile {
   }
 
   /**
+   * Like {@link #replace}, for a file whose directory another user can exchange for a link at any
+   * time. Fails at such a link (rule U5).
+   */
+  public static void replaceBelowOther(Path file, byte[] content) throws IOException {
+    Path parent = file.getParent();
+    Path fresh = Path.of(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
+    try (var above = Files.newDirectoryStream(parent.getParent());
+        var in =
+            ((SecureDirectoryStream<Path>) above)
+                .newDirectoryStream(parent.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
+      try (var channel = (FileChannel) in.newByteChannel(fresh, NEW, OWNER_ONLY)) {
+        write(channel, content);
+      }
+      in.move(fresh, in, file.getFileName());
+      try (var directory =
+          (FileChannel) in.newByteChannel(Path.of("."), Set.of(StandardOpenOption.READ))) {
+        directory.force(true);
+      }
+    }
+  }
+
+  private static void write(FileChannel channel, byte[] content) throws IOException {
+    ByteBuffer rest = ByteBuffer.wrap(content);
+    while (rest.hasRemaining()) channel.write(rest);
+    channel.force(true);
+  }
+
+  /**
    * After a crash, either the old or the new content is there. For this, it writes a temporary
    * file, syncs it, renames it and syncs the directory.
    */
   public static void replace(Path file, byte[] content) throws IOException {
     Path fresh = file.resolveSibling(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
     Files.deleteIfExists(fresh); // perhaps a link, if another user can write there
-    try (FileChannel channel =
-        FileChannel.open(
-            fresh,
-            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
-      ByteBuffer rest = ByteBuffer.wrap(content);
-      while (rest.hasRemaining()) channel.write(rest);
-      channel.force(true);
+    try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+      write(channel, content);
     }
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     try (FileChannel directory = FileChannel.open(file.getParent())) {

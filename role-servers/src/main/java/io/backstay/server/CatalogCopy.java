@@ -67,7 +67,8 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     directory.publish(FILE, encode());
   }
 
-  byte[] encode() {
+  /** The content of the file. */
+  public byte[] encode() {
     byte[] content = Cbor.write(this);
     ByteBuffer out =
         ByteBuffer.allocate(HEADER_BYTES + content.length).order(ByteOrder.LITTLE_ENDIAN);
