@@ -49,8 +49,9 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
   private static final Set<String> HARMLESS_OPTIONS =
       Set.of("-h", "--help", "-V", "--version", "--dry-run", "--list");
 
-  /** Global options, which take a value. */
-  private static final Set<String> GLOBAL = Set.of("-o", "--output", "--dir");
+  /** Options whose values are no words: the global ones, and the commands of a hook. */
+  private static final Set<String> WITH_VALUE =
+      Set.of("-o", "--output", "--dir", "--before-cut", "--after-cut");
 
   public int run(IntSupplier command) {
     if (!mayChange()) return command.getAsInt();
@@ -63,11 +64,13 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
     return exit;
   }
 
-  /** The arguments without options. Values of other options than the global ones are included. */
+  /**
+   * The arguments without options. Values of other options than {@link #WITH_VALUE} are included.
+   */
   public static List<String> words(List<String> arguments) {
     List<String> words = new ArrayList<>();
     for (int i = 0; i < arguments.size(); i++) {
-      if (GLOBAL.contains(arguments.get(i))) i++;
+      if (WITH_VALUE.contains(arguments.get(i))) i++;
       else if (!arguments.get(i).startsWith("-")) words.add(arguments.get(i));
     }
     return words;
@@ -115,9 +118,11 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
     }
   }
 
-  /** The address of a webhook is often a secret. */
+  /** The address of a webhook is often a secret, and a hook may have a password. */
   private String shown() {
     List<String> words = words(arguments);
+    if (words.size() > 1 && words.subList(0, 2).equals(List.of("volume", "hook")))
+      return "backstay " + String.join(" ", words.subList(0, Math.min(3, words.size())));
     if (words.getFirst().equals("notify"))
       return "backstay " + String.join(" ", words.subList(0, Math.min(2, words.size())));
     return line;

@@ -81,4 +81,12 @@ class TypedCommandTest {
     Files.writeString(layout.log("commands"), "\n", java.nio.file.StandardOpenOption.APPEND);
     assertThat(after(0, "up")).hasSize(2);
   }
+
+  /** Servers on all hosts can read the log. */
+  @Test
+  void theLogDoesNotHaveTheCommandsOfAHook() throws Exception {
+    assertThat(after(0, "volume hook --before-cut PASSWORD=a db --after-cut=PASSWORD=b"))
+        .extracting(GivenCommand::command)
+        .containsExactly("backstay volume hook db");
+  }
 }
