@@ -10,16 +10,24 @@ import (
 	"go.temporal.io/server/common/authorization"
 )
 
-// Lets in operators and workers. Who somebody is stands in the certificate: backstay://GROUP/ROLE/NAME (PeerUri in Java). That the
-// group's authority issued it was checked when the connection was made.
+// Lets in operators and workers. Who somebody is stands in the certificate: backstay://GROUP/ROLE/NAME (PeerUri in Java). That a
+// trusted authority issued it was checked when the connection was made.
 type members struct{}
 
 type group string
+
+// The name of a group's authority, before the id of the group (CertificateTemplate in Java).
+const authorityOf = "Backstay CA of "
 
 func (members) GetClaims(info *authorization.AuthInfo) (*authorization.Claims, error) {
 	claims := &authorization.Claims{}
 	certificate := authorization.PeerCert(info.TLSConnection)
 	if certificate == nil || role(certificate) == "" {
+		return claims, nil
+	}
+	// A cluster trusts the authorities of several groups, and each of them can write any group into a certificate.
+	chain := info.TLSConnection.State.VerifiedChains[0]
+	if chain[len(chain)-1].Subject.CommonName != authorityOf+certificate.URIs[0].Host {
 		return claims, nil
 	}
 	claims.Subject = certificate.URIs[0].String()

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.backstay.authority.Pem;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Time;
 import io.backstay.twin.Slow;
 import io.backstay.wire.UnreachableException;
@@ -15,7 +17,9 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -95,6 +99,25 @@ class ClosedTemporalTest {
         .isInstanceOf(UnreachableException.class);
     assertThatThrownBy(() -> ask(new TemporalAccess(address, Optional.of(forged))))
         .isInstanceOf(UnreachableException.class);
+  }
+
+  /** At a cluster, this would be the way into the namespace of another group. */
+  @Test
+  void anAuthoritySpeaksOnlyForItsOwnGroup(@TempDir Path other) throws Exception {
+    CertificateFiles files =
+        CertificateAuthority.create(other, "g1", Time.system())
+            .issue("operator", Role.OPERATOR, other);
+    X509Certificate forged =
+        CertificateAuthority.open(directory, "g0", Time.system())
+            .next(Pem.certificate(Files.readAllBytes(files.certificate()), "g1"), "another-name")
+            .orElseThrow();
+    Files.write(files.certificate(), Pem.of(forged));
+    TemporalAccess.Member member =
+        new TemporalAccess.Member(
+            files.certificate(), files.key(), temporal.access().member().orElseThrow().authority());
+    assertThatThrownBy(
+            () -> ask(new TemporalAccess(temporal.access().address(), Optional.of(member))))
+        .hasMessageContaining("PERMISSION_DENIED");
   }
 
   /** Temporal's own services listen there, and obey every request. */
