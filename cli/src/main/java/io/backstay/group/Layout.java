@@ -149,6 +149,11 @@ public record Layout(Path directory) {
     return directory.resolve("run").resolve("confirmed.json");
   }
 
+  /** The name of the host from which this one takes over, until the catalog knows that. */
+  public Path formerHost() {
+    return directory.resolve("former-host");
+  }
+
   /** The receiver of notifications; absent if there is none. */
   public Path notifications() {
     return directory.resolve("notify.json");

@@ -75,6 +75,7 @@ public final class TakeOver {
       // The authority is on this host now.
       Files.deleteIfExists(layout.serverDirectory(server.name()).resolve(OperatorKeys.FILE));
     }
+    SmallFile.replace(layout.formerHost(), lost.node().getBytes(StandardCharsets.UTF_8));
     here.write(layout);
     return restored.size() + 1;
   }

@@ -428,6 +428,7 @@ public final class Group {
     }
     for (Command permission : MovedPaths.permissions(layout, group, records))
       requireDone(servers.call(catalog.name(), permission));
+    Files.deleteIfExists(layout.formerHost());
     for (ServerRecord server : group.servers().reversed()) {
       if (group.removed().contains(server.name())) continue;
       Optional<ServerRecord> known = records.server(server.name());

@@ -4,6 +4,7 @@ import io.backstay.authority.Authority;
 import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
 import io.backstay.group.OperatorFiles;
+import io.backstay.group.Operators;
 import io.backstay.model.PathPermission;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
@@ -11,9 +12,11 @@ import io.backstay.model.Signed;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,15 +37,20 @@ final class MovedPaths {
    */
   static List<Command> permissions(Layout layout, GroupFile group, Reply.CatalogRecords records)
       throws IOException {
+    // A catalog that somebody took over could name any host, and get its paths signed for this one.
+    if (!Files.exists(layout.formerHost())) return List.of();
+    String lost = Files.readString(layout.formerHost());
     Map<String, String> hosts = new TreeMap<>();
     for (ServerRecord server : group.servers())
       records
           .server(server.name())
-          .filter(known -> !known.node().equals(server.node()))
+          .filter(known -> known.node().equals(lost))
           .ifPresent(known -> hosts.put(known.node(), server.node()));
     if (hosts.isEmpty()) return List.of();
     OperatorFiles operator = OperatorFiles.of(layout);
-    Authority authority = Authority.load(group.group(), operator.ca());
+    Set<String> removed = new Operators(layout).list(group.group()).removed();
+    Authority authority =
+        Authority.load(group.group(), operator.ca()).withOperators(key -> !removed.contains(key));
     List<Command> permissions = new ArrayList<>();
     for (Signed signed : records.paths()) {
       try {
