@@ -7,6 +7,7 @@ import io.backstay.device.SmallFile;
 import io.backstay.group.GroupFile;
 import io.backstay.group.Hosts;
 import io.backstay.group.Layout;
+import io.backstay.group.Member;
 import io.backstay.group.OperatorFiles;
 import io.backstay.group.Operators;
 import io.backstay.model.Names;
@@ -116,7 +117,7 @@ public final class OperatorCommands {
       Names.requireNew("operator", name);
       String attempted = "add operator " + name;
       GroupFile group = ofFirstHost(shell, attempted);
-      if (name.equals(OperatorFiles.NAME))
+      if (name.equals(OperatorFiles.NAME) || name.equals(Member.TEMPORAL))
         throw new IllegalArgumentException("'%s' is that of this host".formatted(name));
       if (Files.exists(to))
         throw new RefusedException(

@@ -2,6 +2,7 @@ package io.backstay.group;
 
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.Peer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -13,7 +14,7 @@ import java.util.Optional;
  * @param command that starts it
  */
 public record Member(String name, List<String> command) {
-  public static final String TEMPORAL = "temporal";
+  public static final String TEMPORAL = Peer.TEMPORAL;
   public static final String SUPERVISOR = "supervisor";
 
   /**

@@ -1,5 +1,11 @@
 package io.backstay.host;
 
+import java.io.IOException;
+import io.backstay.server.HelloHandshake;
+import io.backstay.net.NettyNetwork;
+import io.backstay.net.Credentials;
+import io.backstay.group.TemporalServer;
+import io.backstay.worker.TemporalAccess;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -267,6 +273,19 @@ class OtherHostsTest {
 
   private void change(Signed list) throws Exception {
     GroupConnection.accepted(operator.servers(group).call("a1", new Command.ChangeOperators(list)));
+  }
+
+  /** Rule N11: an intruder in a proxy can read the key of the Temporal server beside it. */
+  @Test
+  void theCertificateOfTheWebUiIsNoOperatorAtAServer() throws Exception {
+    TemporalAccess.Member its = TemporalServer.identity(layout);
+    Credentials credentials =
+        new Credentials(group.group(), its.certificate(), its.key(), its.authority());
+    try (NettyNetwork network = new NettyNetwork(credentials, now)) {
+      HelloHandshake hello = new HelloHandshake(group.group(), "temporal", "test", now);
+      assertThatThrownBy(() -> hello.greet(network.connect(record.address())))
+          .isInstanceOf(IOException.class);
+    }
   }
 
   /** Rule N6: as after a virtual machine was cloned. */

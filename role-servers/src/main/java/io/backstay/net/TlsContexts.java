@@ -117,6 +117,9 @@ public final class TlsContexts implements AutoCloseable {
       throw new CertificateException(
           "it names %s, this is group %s".formatted(PeerUri.of(subject.peer()), group));
     }
+    if (subject.peer().role() == Role.OPERATOR && subject.peer().name().equals(Peer.TEMPORAL)) {
+      throw new CertificateException("it is that of the Temporal server, and only for Temporal");
+    }
     return subject;
   }
 
