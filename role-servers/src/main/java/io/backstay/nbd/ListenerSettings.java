@@ -17,8 +17,12 @@ record ListenerSettings(
     Predicate<String> shown,
     Optional<Tls> tls,
     boolean tlsRequired) {
-  /** TLS with the group's certificates, which decide the permissions of a client. */
-  record Tls(TlsContexts contexts, String group) {}
+  /**
+   * TLS with the group's certificates, which decide the permissions of a client.
+   *
+   * @param operators accepts the keys of present operators (rule N4)
+   */
+  record Tls(TlsContexts contexts, String group, Predicate<String> operators) {}
 
   ListenerSettings {
     if (tlsRequired && tls.isEmpty()) {

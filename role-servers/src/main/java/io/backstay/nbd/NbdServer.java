@@ -27,6 +27,7 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -91,15 +92,23 @@ public final class NbdServer implements AutoCloseable {
   /**
    * With TLS as well, for clients with a certificate of the group that allows it.
    *
+   * @param operators accepts the keys of present operators
    * @throws IOException with the name of the missing or wrong credentials file
    */
-  public NbdServer(Time time, NbdLimits limits, MeterRegistry registry, Credentials credentials)
+  public NbdServer(
+      Time time,
+      NbdLimits limits,
+      MeterRegistry registry,
+      Credentials credentials,
+      Predicate<String> operators)
       throws IOException {
     this(
         time,
         limits,
         registry,
-        Optional.of(new ListenerSettings.Tls(new TlsContexts(credentials), credentials.group())));
+        Optional.of(
+            new ListenerSettings.Tls(
+                new TlsContexts(credentials), credentials.group(), operators)));
   }
 
   private NbdServer(
@@ -339,12 +348,25 @@ public final class NbdServer implements AutoCloseable {
     try {
       while (!closed.await(WATCH_EVERY)) {
         negotiations.all().forEach(Negotiation::watch);
+        sockets.forEach(this::closeIfRemoved);
         for (ServedExport served : exports.all()) {
           served.loop().events().execute(served::watch);
         }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The certificate of a removed operator is still valid (rule N4). */
+  private void closeIfRemoved(Channel socket) {
+    String key = socket.attr(Negotiation.OPERATOR_KEY).get();
+    try {
+      if (key == null || tls.orElseThrow().operators().test(key)) return;
+      LOG.warn("the operator at {} was removed from the group", socket.remoteAddress());
+      socket.close();
+    } catch (UncheckedIOException e) {
+      LOG.debug("{}", e.getMessage());
     }
   }
 

@@ -1,6 +1,8 @@
 package io.backstay.nbd;
 
+import io.backstay.authority.PeerUri;
 import io.backstay.authority.Subject;
+import io.backstay.model.Role;
 import io.backstay.net.DisconnectReason;
 import io.backstay.net.Newcomers;
 import io.backstay.net.TlsContexts;
@@ -13,6 +15,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.AttributeKey;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
@@ -34,6 +37,9 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
 
   private static final String NEEDS_TLS =
       "TCP needs TLS and a certificate, see 'backstay volume client'. On the same machine, use the Unix socket that 'backstay volume show' names";
+
+  /** Of the socket of an operator, who may be removed while it is open. */
+  static final AttributeKey<String> OPERATOR_KEY = AttributeKey.valueOf("operator key");
 
   private final ListenerSettings entrance;
   private final NbdLimits limits;
@@ -237,7 +243,14 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
 
   private Subject subject() throws CertificateException, SSLPeerUnverifiedException {
     SslHandler tls = context.pipeline().get(SslHandler.class);
-    return TlsContexts.subject(tls, entrance.tls().orElseThrow().group());
+    ListenerSettings.Tls settings = entrance.tls().orElseThrow();
+    Subject subject = TlsContexts.subject(tls, settings.group());
+    if (subject.peer().role() != Role.OPERATOR) return subject;
+    String key = PeerUri.key(TlsContexts.shown(tls));
+    if (!settings.operators().test(key))
+      throw new CertificateException(subject.peer().name() + " is no operator of the group");
+    context.channel().attr(OPERATOR_KEY).set(key);
+    return subject;
   }
 
   // ---- the choice

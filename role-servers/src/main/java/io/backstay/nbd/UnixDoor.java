@@ -11,6 +11,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 
 /**
  * Serves each volume on its own Unix socket, {@code NAME.sock}, in a directory that only its owner
@@ -32,13 +33,19 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
   /**
    * @param limits for all served volumes together
    * @param credentials for clients with TLS; operators may use all volumes
+   * @param operators accepts the keys of present operators
    * @throws IOException with the name of the missing or wrong credentials file
    */
   public UnixDoor(
-      Path directory, NbdLimits limits, Credentials credentials, Time time, MeterRegistry registry)
+      Path directory,
+      NbdLimits limits,
+      Credentials credentials,
+      Predicate<String> operators,
+      Time time,
+      MeterRegistry registry)
       throws IOException {
     this.directory = directory;
-    this.server = new NbdServer(time, limits, registry, credentials);
+    this.server = new NbdServer(time, limits, registry, credentials, operators);
   }
 
   /** Serves all volumes at this address, too, but only for clients with a certificate. */

@@ -124,7 +124,7 @@ public final class TlsContexts implements AutoCloseable {
   }
 
   /** The certificate of the other end, after the handshake. */
-  static X509Certificate shown(SslHandler tls) throws SSLPeerUnverifiedException {
+  public static X509Certificate shown(SslHandler tls) throws SSLPeerUnverifiedException {
     return (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
   }
 

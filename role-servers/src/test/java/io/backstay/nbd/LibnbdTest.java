@@ -291,7 +291,8 @@ class LibnbdTest {
                 Time.system(),
                 NbdLimits.DEFAULT,
                 new SimpleMeterRegistry(),
-                group.credentials("s0", Role.STORAGE))) {
+                group.credentials("s0", Role.STORAGE),
+                _ -> true)) {
       server.add(new MemoryExport(Served.NAME, Served.SIZE_BYTES), WriteCache.DURABLE);
       NbdListener listener = server.listenTcp("0.0.0.0:0", any -> true);
       Path files = directory.resolve("client");

@@ -37,12 +37,15 @@ class NbdTlsTest {
   private CertifiedGroup group;
   private NbdServer server;
   private NbdListener listener;
+  private volatile boolean isOperator = true;
 
   @BeforeEach
   void serve() throws IOException {
     group = new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
     Credentials own = group.credentials("s0", Role.STORAGE);
-    server = new NbdServer(Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own);
+    server =
+        new NbdServer(
+            Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own, _ -> isOperator);
     server.add(new MemoryExport(Served.NAME, SIZE_BYTES), WriteCache.DURABLE);
     server.add(new MemoryExport("secret", SIZE_BYTES), WriteCache.DURABLE);
     listener = server.listenTcp("0.0.0.0:0", any -> true);
@@ -162,6 +165,22 @@ class NbdTlsTest {
       NbdTools.Outcome outcome = NbdTools.outcome("nbdinfo", uri("secret", certificates(role)));
       assertThat(outcome.exit() == 0).as(role.word()).isEqualTo(role == Role.OPERATOR);
     }
+  }
+
+  /** Rule N4: the certificate is still valid. */
+  @Test
+  void aRemovedOperatorIsDisconnectedAndRefused() throws Exception {
+    NbdTools.need("nbdinfo", "nbdcopy");
+    String uri = uri("secret", certificates(Role.OPERATOR));
+    Process writer = new ProcessBuilder("nbdcopy", "-", uri).start(); // waits for its input
+    try {
+      while (server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+      isOperator = false;
+      while (!server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+    } finally {
+      writer.destroyForcibly();
+    }
+    assertThat(NbdTools.outcome("nbdinfo", uri).exit()).isNotZero();
   }
 
   @Test

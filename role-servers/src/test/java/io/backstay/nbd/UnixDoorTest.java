@@ -29,6 +29,7 @@ class UnixDoorTest {
                 deep,
                 NbdLimits.DEFAULT,
                 group.credentials("s0", Role.STORAGE),
+                _ -> true,
                 Time.system(),
                 new SimpleMeterRegistry())) {
       for (String last : new String[] {"a", "b"}) {
