@@ -1,11 +1,5 @@
 package io.backstay.host;
 
-import java.io.IOException;
-import io.backstay.server.HelloHandshake;
-import io.backstay.net.NettyNetwork;
-import io.backstay.net.Credentials;
-import io.backstay.group.TemporalServer;
-import io.backstay.worker.TemporalAccess;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -25,6 +19,7 @@ import io.backstay.group.Operators;
 import io.backstay.group.RemovedSince;
 import io.backstay.group.ServerDirectory;
 import io.backstay.group.Setup;
+import io.backstay.group.TemporalServer;
 import io.backstay.kit.KitKey;
 import io.backstay.kit.RecoveryKit;
 import io.backstay.model.OperatorList;
@@ -32,11 +27,14 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
+import io.backstay.net.Credentials;
+import io.backstay.net.NettyNetwork;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.FixedTime;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.server.HelloHandshake;
 import io.backstay.server.OperatorKeys;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
@@ -47,6 +45,8 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
+import io.backstay.worker.TemporalAccess;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
@@ -299,7 +299,10 @@ class OtherHostsTest {
     }
     long later = Long.parseLong(Files.readString(there.resolve(SignsOfLife.FILE))) + 10;
     Files.writeString(there.resolve(SignsOfLife.FILE), Long.toString(later));
-    archive.servers().call("c0", new Command.SignOfLife(later));
+    archive
+        .servers()
+        .call(
+            "c0", SignsOfLife.sealed(later, "original", Files.readString(there.resolve("a1.key"))));
     try (ServerProcess copy = open(clone)) {
       assertThatThrownBy(() -> copy.serve(new NoVolumes()))
           .isInstanceOf(RefusedException.class)

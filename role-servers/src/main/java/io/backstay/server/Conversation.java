@@ -164,10 +164,9 @@ final class Conversation {
           self.givenCommands().add(given.on(peer.name()));
           yield new Reply.Done();
         }
-        case Command.SignOfLife(long count) -> {
+        case Command.SignOfLife sign -> {
           CommandRights.requireRole(peer, command);
-          self.hear(peer, count, channel.remote());
-          yield new Reply.Done();
+          yield self.hear(peer, sign, channel.remote());
         }
         case Command.ReadCatalog read -> service.answer(peer, read);
         case Command known -> {

@@ -4,6 +4,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
+import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.util.HashMap;
@@ -23,7 +24,7 @@ final class LivingServers {
   /** For this time, 'doctor' shows a copy. */
   static final Duration SHOWN = Duration.ofDays(1);
 
-  private record Newest(long count, long nanos) {}
+  private record Newest(Command.SignOfLife sign, long nanos) {}
 
   private final Time time;
   private final Map<String, Newest> newest = new HashMap<>();
@@ -37,6 +38,18 @@ final class LivingServers {
     this.time = time;
   }
 
+  /** The sender believes a refusal only with the sign of the other one (rule U9). */
+  synchronized Reply answer(String server, Command.SignOfLife sign, String address) {
+    try {
+      hear(server, sign, address);
+      return new Reply.Done();
+    } catch (RefusedException e) {
+      return sign.seal() == null // Release 0.1.0 knows only this answer.
+          ? new Reply.Refused(e.refusal())
+          : new Reply.OtherLives(e.refusal(), newest.get(server).sign());
+    }
+  }
+
   /**
    * A server may also have an older disk because its machine was reset to a snapshot. Then nobody
    * else has its identity, and it may work after some seconds: other rules know what its data lack.
@@ -44,13 +57,15 @@ final class LivingServers {
    * @throws RefusedException {@code starting} as long as it is not known if the other one lives,
    *     {@code already-running} if it does
    */
-  synchronized void hear(String server, long count, String address) throws RefusedException {
+  synchronized void hear(String server, Command.SignOfLife sign, String address)
+      throws RefusedException {
+    long count = sign.count();
     long now = time.nanos();
     Newest known = newest.get(server);
     boolean isSilent = known == null || now - known.nanos() > SILENCE_MAX.toNanos();
-    if (isSilent || count > known.count()) {
+    if (isSilent || count > known.sign().count()) {
       if (isSilent) doubts.remove(server);
-      newest.put(server, new Newest(count, now));
+      newest.put(server, new Newest(sign, now));
       return;
     }
     Long doubted = doubts.putIfAbsent(server, now);
@@ -66,7 +81,7 @@ final class LivingServers {
             .attempted("run " + server)
             .found(
                 "an older copy, which has lived %d s less"
-                    .formatted((known.count() - count) * SignsOfLife.EVERY.toSeconds()))
+                    .formatted((known.sign().count() - count) * SignsOfLife.EVERY.toSeconds()))
             .next("see 'backstay doctor' on the first host of the group"));
   }
 

@@ -17,6 +17,7 @@ import io.backstay.seam.Time;
 import io.backstay.space.DiskUse;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Channel;
+import io.backstay.wire.Command;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Protocol;
@@ -26,6 +27,7 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -131,7 +133,13 @@ public final class ServerProcess implements AutoCloseable {
     this.metrics = new ServerMetrics(config, this::certificateDaysLeft);
     this.disk = DiskUse.of(directory, time, metrics.registry());
     this.living = new LivingServers(time);
-    this.signs = new SignsOfLife(directory, this::witnesses, servers, time);
+    this.signs =
+        new SignsOfLife(
+            directory,
+            Files.readString(Path.of(config.keyFile())),
+            this::witnesses,
+            servers::ask,
+            time);
     Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersTaken)
         .description("buffers with received data that are still in use")
         .register(metrics.registry());
@@ -434,10 +442,11 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public void hear(Peer server, long count, String address) throws RefusedException {
-      living.hear(server.name(), count, address);
-      if (server.role() == Role.CATALOG)
+    public Reply hear(Peer server, Command.SignOfLife sign, String address) {
+      Reply reply = living.answer(server.name(), sign, address);
+      if (reply instanceof Reply.Done && server.role() == Role.CATALOG)
         servers.catalogCalledFrom(address.substring(0, address.lastIndexOf(':')));
+      return reply;
     }
 
     @Override

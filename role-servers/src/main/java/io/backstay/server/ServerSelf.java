@@ -4,6 +4,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -49,11 +50,11 @@ public interface ServerSelf {
   /**
    * Hears that a server on another host lives (rule N6).
    *
-   * @param count as in {@link io.backstay.wire.Command.SignOfLife}
    * @param address of its machine
-   * @throws RefusedException if it is an older copy, or if that is not known yet
    */
-  default void hear(Peer server, long count, String address) throws RefusedException {}
+  default Reply hear(Peer server, Command.SignOfLife sign, String address) {
+    return new Reply.Done();
+  }
 
   /**
    * Changes to the catalog's history of the group (rule J4).

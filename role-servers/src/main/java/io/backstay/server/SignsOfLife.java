@@ -6,12 +6,14 @@ import io.backstay.model.ServerRecord;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -23,6 +25,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Tells other hosts every few seconds that this server lives. If its machine is a copy of another
  * one, which also lives, they refuse it (rule N6). {@link LivingServers} decides that.
+ *
+ * <p>A refusal counts only with a sign that another process has sealed with the key of this server.
+ * Otherwise, any server that somebody took over could stop all others (rule U9).
  */
 public final class SignsOfLife {
   /** The number of the last sign. */
@@ -41,14 +46,29 @@ public final class SignsOfLife {
 
   private final Directory directory;
   private final Supplier<List<ServerRecord>> others;
-  private final RemoteServers servers;
+  private final String key;
+  private final String process;
+  private final Asking servers;
   private final Time time;
 
+  /** Sends a command to another server. */
+  interface Asking {
+    Reply ask(ServerRecord server, Command command)
+        throws RefusedException, UnreachableException, InterruptedException;
+  }
+
   /**
+   * @param key a secret of this server, which a copy has, too
    * @param others servers that hear it
    */
   SignsOfLife(
-      Directory directory, Supplier<List<ServerRecord>> others, RemoteServers servers, Time time) {
+      Directory directory,
+      String key,
+      Supplier<List<ServerRecord>> others,
+      Asking servers,
+      Time time) {
+    this.key = key;
+    this.process = Long.toHexString(time.random().nextLong());
     this.directory = directory;
     this.others = others;
     this.servers = servers;
@@ -63,7 +83,13 @@ public final class SignsOfLife {
   void send() throws IOException, InterruptedException, RefusedException {
     long count = count() + 1;
     directory.publish(FILE, Long.toString(count).getBytes(StandardCharsets.US_ASCII));
-    while (isDoubted(new Command.SignOfLife(count))) time.sleep(AGAIN_AFTER);
+    while (isDoubted(sealed(count, process, key))) time.sleep(AGAIN_AFTER);
+  }
+
+  /** The sign of a process with this key. */
+  public static Command.SignOfLife sealed(long count, String process, String key) {
+    return new Command.SignOfLife(
+        count, process, Cbor.hash(Arrays.asList("sign of life", count, process, key)));
   }
 
   private long count() throws IOException {
@@ -78,7 +104,7 @@ public final class SignsOfLife {
     }
   }
 
-  private boolean isDoubted(Command sign) throws InterruptedException, RefusedException {
+  private boolean isDoubted(Command.SignOfLife sign) throws InterruptedException, RefusedException {
     List<ServerRecord> asked = others.get();
     if (asked.isEmpty()) return false;
     Queue<RefusedException> refusals = new ConcurrentLinkedQueue<>();
@@ -100,11 +126,17 @@ public final class SignsOfLife {
     return isDoubted;
   }
 
+  private boolean isAhead(Command.SignOfLife proof, Command.SignOfLife own) {
+    return proof.count() >= own.count()
+        && !process.equals(proof.process())
+        && proof.equals(sealed(proof.count(), proof.process(), key));
+  }
+
   /** Other refusals say nothing about this server, for example those of an earlier release. */
-  private void tell(ServerRecord other, Command sign, Queue<RefusedException> refusals) {
+  private void tell(ServerRecord other, Command.SignOfLife sign, Queue<RefusedException> refusals) {
     try {
-      if (servers.ask(other, sign) instanceof Reply.Refused refused)
-        refusals.add(new RefusedException(refused.refusal()));
+      if (servers.ask(other, sign) instanceof Reply.OtherLives lives
+          && isAhead(lives.proof(), sign)) refusals.add(new RefusedException(lives.refusal()));
     } catch (RefusedException | UnreachableException e) {
       LOG.debug("no answer of {}: {}", other.name(), e.getMessage());
     } catch (InterruptedException e) {

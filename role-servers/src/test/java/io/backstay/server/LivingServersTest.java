@@ -16,11 +16,11 @@ class LivingServersTest {
   private final LivingServers living = new LivingServers(time);
 
   private void original(long count) throws RefusedException {
-    living.hear("a1", count, "10.0.0.2:1");
+    living.hear("a1", SignsOfLife.sealed(count, "original", "key"), "10.0.0.2:1");
   }
 
   private void copy(long count) throws RefusedException {
-    living.hear("a1", count, "10.0.0.7:1");
+    living.hear("a1", SignsOfLife.sealed(count, "copy", "key"), "10.0.0.7:1");
   }
 
   private void isRefused(long count, RefusalCode code) {

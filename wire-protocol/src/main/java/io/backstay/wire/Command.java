@@ -180,12 +180,13 @@ public sealed interface Command {
 
   /**
    * The sending server lives (rule N6). Sent to servers on other hosts, which notice if two
-   * machines have the same server. Answered by {@link Reply.Done}, or refused: {@code starting} if
-   * that is not known yet, {@code already-running} if the sender is an older copy.
+   * machines have the same server. Answered by {@link Reply.Done} or {@link Reply.OtherLives}.
    *
    * @param count higher with each sign, so a copy that has lived less has a lower one
+   * @param process random, for each start of the sender; null from release 0.1.0
+   * @param seal over both, which only somebody with the key of the sender can make or check
    */
-  record SignOfLife(long count) implements Command {}
+  record SignOfLife(long count, String process, String seal) implements Command {}
 
   // ---- storage
 

@@ -70,6 +70,20 @@ public sealed interface Reply {
   }
 
   /**
+   * Another process has sent more signs of life for the same server (rule N6).
+   *
+   * @param refusal {@code starting} if it is not known yet whether that one still lives, {@code
+   *     already-running} if it does
+   * @param proof its newest sign
+   */
+  record OtherLives(Refusal refusal, Command.SignOfLife proof) implements Reply {
+    public OtherLives {
+      Objects.requireNonNull(refusal, "refusal");
+      Objects.requireNonNull(proof, "proof");
+    }
+  }
+
+  /**
    * Another machine has the identity of a server, such as a copy of its virtual machine (rule N6).
    *
    * @param address of that machine
