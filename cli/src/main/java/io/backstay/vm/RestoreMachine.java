@@ -202,7 +202,10 @@ final class RestoreMachine extends ShellCommand {
     }
 
     Restored run() throws IOException, InterruptedException, RefusedException, FailedStepException {
-      Moment moment = moment(copies, to.resolve(".%s.definition".formatted(machine.name())));
+      // Not beside the disks: who can exchange a definition can run any program as root (rule U5).
+      Path definition =
+          shell.layout().restores().resolve(".%s.definition".formatted(machine.name()));
+      Moment moment = moment(copies, definition);
       if (machine.former().isPresent())
         Files.writeString(former, machine.former().get().xml(), StandardOpenOption.CREATE_NEW);
       Map<String, NewDisk> disks = starts ? start(moment) : copy(moment);

@@ -104,6 +104,8 @@ class RunningMachineTest {
   private void restoresAnotherMachine(MachineGroup group, TestMachine machine, long moment)
       throws Exception {
     Path copies = Files.createDirectory(directory.resolve("copies"));
+    // Others may write there, so the definition takes another way.
+    Path ofOthers = Files.createDirectories(copies.resolve(".web-test.definition/of-others"));
     JsonNode copy =
         group.other("vm", "restore", "web", "--as", "web-test", "--to", copies.toString());
     assertThat(Schema.of("vm-restore").misfits(copy)).isEmpty();
@@ -114,6 +116,8 @@ class RunningMachineTest {
                 Files.readAllBytes(copies.resolve("web-test-vda.img")),
                 Files.readAllBytes(copies.resolve("web-test-vdb.img"))))
         .isEqualTo(moment);
+    Files.delete(ofOthers);
+    Files.delete(ofOthers.getParent());
     try (var files = Files.list(copies)) {
       assertThat(files).hasSize(2);
     }
