@@ -21,6 +21,7 @@ import io.backstay.supervisor.Group;
 import io.backstay.supervisor.LostCatalog;
 import java.io.Console;
 import java.io.IOException;
+import java.nio.channels.Channels;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -124,8 +125,12 @@ public final class KitCommands {
       KitKey key = KitKey.of(strongPassphrase(), shell.time().random());
       RecoveryKit kit = RecoveryKit.of(group, shell.time().now());
       byte[] content = kit.encrypted(key, shell.time().random());
-      Files.createFile(file, OWNER_ONLY);
-      Files.write(file, content, StandardOpenOption.SYNC);
+      // Opened only once: in a directory of another user, the name may be a link a moment later.
+      var how =
+          Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+      try (var out = Channels.newOutputStream(Files.newByteChannel(file, how, OWNER_ONLY))) {
+        out.write(content);
+      }
       // The kit is written before the copies, because the supervisor replaces copies that have the
       // group's own key.
       key.write(group);
