@@ -117,11 +117,14 @@ public final class TlsContexts implements AutoCloseable {
       throw new CertificateException(
           "it names %s, this is group %s".formatted(PeerUri.of(subject.peer()), group));
     }
+    if (subject.peer().role() == Role.OPERATOR && subject.peer().name().equals(Peer.TEMPORAL)) {
+      throw new CertificateException("it is that of the Temporal server, and only for Temporal");
+    }
     return subject;
   }
 
   /** The certificate of the other end, after the handshake. */
-  static X509Certificate shown(SslHandler tls) throws SSLPeerUnverifiedException {
+  public static X509Certificate shown(SslHandler tls) throws SSLPeerUnverifiedException {
     return (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
   }
 
