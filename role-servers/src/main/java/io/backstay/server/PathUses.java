@@ -287,7 +287,11 @@ public final class PathUses {
   private Optional<Owner> other(Directory directory, String name) throws IOException {
     boolean isOther =
         !name.equals(fileName) && !name.endsWith(UNFINISHED) && !name.endsWith(TwinFile.COPY);
-    return isOther ? read(directory, name) : Optional.empty();
+    try {
+      return isOther ? read(directory, name) : Optional.empty();
+    } catch (NoSuchFileException e) {
+      return Optional.empty(); // Another server has just removed it, because its owner is gone.
+    }
   }
 
   /** Do not repair the damaged file here: only its owner writes it. */

@@ -22,6 +22,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.seam.Directory;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.server.PathUse;
 import io.backstay.server.PathUses;
@@ -29,6 +30,8 @@ import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -105,6 +108,22 @@ class OneUserOfEachPathTest {
         (Reply.OwnPlace) group.storage.service.answer(WORKER, new Command.FindOwnPlace("big"));
     ProtectionRecord big = logged("big", own.data(), own.log()).withSize(100L << 40);
     assertThat(refused("big", big).code()).isEqualTo(RefusalCode.TOO_SMALL);
+  }
+
+  @Test
+  void anEntryThatAnotherServerRemovesWhileItIsReadIsNoError() throws Exception {
+    MemoryDisk disk = group.storage.disk;
+    Directory machine = disk.directory("/machine");
+    machine.publish("gone", new byte[1]);
+    disk.beforeEachOperation(operation -> {
+      try {
+        if (operation.equals("read /machine/gone")) machine.delete("gone");
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    });
+    PathUses.requireUnused("/target", machine, disk.devices());
+    assertThat(machine.has("gone")).isFalse();
   }
 
   /** Rule N11: there is one list for root and for the user of the other servers. */
