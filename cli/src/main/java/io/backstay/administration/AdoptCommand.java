@@ -1,6 +1,7 @@
 package io.backstay.administration;
 
 import io.backstay.command.GroupConnection;
+import io.backstay.command.ServerAnswers;
 import io.backstay.command.VolumeCommand;
 import io.backstay.diagnosis.UnknownVolume;
 import io.backstay.group.GroupFile;
@@ -9,18 +10,16 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.ServerRecord;
+import io.backstay.model.Role;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command.AdoptVolume;
 import io.backstay.wire.Command.FindRecord;
 import io.backstay.wire.Command.ListVolumes;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
-import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,7 +44,11 @@ final class AdoptCommand extends VolumeCommand {
     GroupFile group = shell.group();
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       Servers servers = connection.servers(group);
-      Map<String, Reply.Volumes> answers = ask(servers, group);
+      List<String> all =
+          ServerAnswers.names(servers, group, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+      // If one does not answer, the others may have a newer record, or the same.
+      Map<String, Reply.Volumes> answers =
+          ServerAnswers.ask(servers, all, new ListVolumes(), Reply.Volumes.class).answers();
       UnknownVolume found =
           UnknownVolume.of(Set.of(), answers).stream()
               .filter(one -> one.name().equals(volume))
@@ -74,25 +77,6 @@ final class AdoptCommand extends VolumeCommand {
                           volume));
     }
     return 0;
-  }
-
-  /** Asks all servers and ignores those that do not answer. */
-  private static Map<String, Reply.Volumes> ask(Servers servers, GroupFile group)
-      throws IOException, InterruptedException {
-    Map<String, Reply.Volumes> answers = new HashMap<>();
-    for (ServerRecord server : group.servers())
-      switch (server.role()) {
-        case STORAGE, PROXY, ARCHIVE -> {
-          try {
-            Reply reply = servers.call(server.name(), new ListVolumes());
-            if (reply instanceof Reply.Volumes its) answers.put(server.name(), its);
-          } catch (UnreachableException e) {
-            // The others may have a newer record, or the same.
-          }
-        }
-        case CATALOG, WORKER, OPERATOR, CLIENT -> {}
-      }
-    return answers;
   }
 
   private RefusedException nobodyHasIt() {

@@ -1,8 +1,11 @@
 package io.backstay.command;
 
+import io.backstay.group.GroupFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.Output;
 import io.backstay.wire.Command;
@@ -17,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The answers of several servers to the same command.
@@ -92,5 +96,15 @@ public record ServerAnswers<T extends Reply>(Map<String, T> answers, List<NotDon
 
   private String all() {
     return notDone.stream().map(NotDone::toString).collect(Collectors.joining("; "));
+  }
+
+  /** The servers with one of these roles, on all hosts. */
+  public static List<String> names(Servers servers, GroupFile group, Role... roles)
+      throws IOException, InterruptedException {
+    return Stream.concat(group.servers().stream(), servers.catalog().servers().stream())
+        .filter(server -> List.of(roles).contains(server.role()))
+        .map(ServerRecord::name)
+        .distinct()
+        .toList();
   }
 }

@@ -9,13 +9,13 @@ import io.backstay.group.GroupFile;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.model.ServerRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.DurationText;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import io.backstay.workflow.RestoreDrill;
 import java.io.IOException;
 import java.time.Instant;
@@ -89,15 +89,11 @@ public final class RestoreDrills {
   static ServerAnswers<Reply.Operations> ask(Shell shell)
       throws IOException, InterruptedException, RefusedException {
     GroupFile group = shell.group();
-    List<String> archives =
-        group.servers().stream()
-            .filter(server -> server.role() == Role.ARCHIVE)
-            .map(ServerRecord::name)
-            .toList();
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
+      Servers servers = connection.servers(group);
       return ServerAnswers.ask(
-          connection.servers(group),
-          archives,
+          servers,
+          ServerAnswers.names(servers, group, Role.ARCHIVE),
           new Command.ListOperations(Optional.empty()),
           Reply.Operations.class);
     }

@@ -5,7 +5,6 @@ import io.backstay.group.GroupFile;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.model.ServerRecord;
 import io.backstay.wire.Command.ListOperations;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -31,11 +30,7 @@ record KnownOperations(List<OperationReport> reports, Map<String, String> missin
   static KnownOperations ask(
       Servers servers, GroupFile group, Optional<String> volume, String temporal)
       throws RefusedException, IOException, InterruptedException {
-    List<String> whom =
-        group.servers().stream()
-            .filter(server -> server.role() != Role.CATALOG && server.role() != Role.WORKER)
-            .map(ServerRecord::name)
-            .toList();
+    List<String> whom = ServerAnswers.names(servers, group, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     ServerAnswers<Reply.Operations> answered =
         ServerAnswers.ask(servers, whom, new ListOperations(volume), Reply.Operations.class)
             .orRefused(
