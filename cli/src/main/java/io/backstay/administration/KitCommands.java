@@ -185,10 +185,11 @@ public final class KitCommands {
       Opened newest = newest();
       requireSameGroup(newest.kit());
       boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
-      if (isNewPlace) new CopiesElsewhere(newest.kit(), shell.time()).fetch(shell.layout());
+      boolean takesOver = TakeOver.isPossible(shell.layout());
+      if (isNewPlace || takesOver)
+        new CopiesElsewhere(shell.time()).fetch(newest.kit(), shell.layout());
       RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
       RecoveryKit kit = since.outOf(newest.kit());
-      boolean takesOver = TakeOver.isPossible(shell.layout());
       int missing = takesOver ? takeOver(kit) : restoreFiles(kit, isNewPlace);
       if (isNewPlace)
         new LostCatalog(shell.layout(), GroupFile.read(shell.layout()))

@@ -7,6 +7,8 @@ import io.backstay.group.GroupOptions;
 import io.backstay.group.Hosts;
 import io.backstay.group.Layout;
 import io.backstay.group.ServerDirectory;
+import io.backstay.host.CopiesElsewhere;
+import io.backstay.kit.KeptFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -132,6 +134,7 @@ public final class UpCommand extends ShellCommand {
             test,
             address,
             listen);
+    compareCatalog(layout, group);
     for (String server : replaced) {
       requireStopped(group, server);
       replace(layout, server);
@@ -163,6 +166,31 @@ public final class UpCommand extends ShellCommand {
     return temporal.uiUrl().isEmpty()
         ? "Temporal: %s (namespace %s)".formatted(temporal.address(), temporal.namespace())
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
+  }
+
+  /**
+   * If this whole host was reset to a snapshot, only other hosts know that its catalog is old. So
+   * their copies are fetched before the catalog starts or is replaced (rule N1).
+   */
+  private void compareCatalog(Layout layout, Group group)
+      throws IOException, InterruptedException, RefusedException {
+    if (!KeptFile.isWhole(layout.groupFile())) return;
+    GroupFile file = shell.localGroup().read();
+    String catalog = file.catalog().name();
+    boolean runs = group.process(catalog).isPresent();
+    if (file.hosts().isEmpty() || !file.has(catalog) || (runs && !replaced.contains(catalog)))
+      return;
+    try {
+      new CopiesElsewhere(shell.time()).fetch(layout);
+    } catch (IOException e) {
+      shell
+          .output()
+          .say("backstay: other hosts were not asked for their copies: " + e.getMessage());
+    }
+    // It could start if no other host answered then.
+    if (runs
+        && new LostCatalog(layout, file).lookAtFiles().filter(LostCatalog.Lost::isOld).isPresent())
+      group.kill(catalog);
   }
 
   /**

@@ -3,6 +3,7 @@ package io.backstay.host;
 import io.backstay.authority.Authority;
 import io.backstay.command.GroupConnection;
 import io.backstay.device.FileDirectory;
+import io.backstay.group.CatalogCopies;
 import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
 import io.backstay.kit.RecoveryKit;
@@ -19,43 +20,47 @@ import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The copies of the catalog that servers on other hosts have. After the loss of the first host,
- * they may be newer than its recovery kit, which must not bring back what was removed since (rule
- * U11).
+ * The copies of the catalog that servers on other hosts have. They may be newer than everything on
+ * this host: after it was reset to a snapshot, or was away, or has only a recovery kit. An older
+ * state must not bring back what was removed since (rules N1 and U11).
  */
 public final class CopiesElsewhere {
   private static final Logger LOG = LoggerFactory.getLogger(CopiesElsewhere.class);
 
-  private final RecoveryKit kit;
   private final Time time;
 
-  public CopiesElsewhere(RecoveryKit kit, Time time) {
-    this.kit = kit;
+  public CopiesElsewhere(Time time) {
     this.time = time;
   }
 
-  /** Stores the newest copy as that of the operator, if it is newer than the one in the kit. */
-  public void fetch(Layout into) throws IOException, InterruptedException {
+  /** Stores the newest copy as that of the operator, if it is newer than all on this host. */
+  public void fetch(Layout layout) throws IOException, InterruptedException {
+    Optional<CatalogCopy> here = newestIn(layout, GroupFile.read(layout).group());
+    if (here.isPresent()) storeLater(copies(layout, here.get()), here.get(), layout);
+  }
+
+  /** The same for a host that has no keys of an operator yet. */
+  public void fetch(RecoveryKit kit, Layout into) throws IOException, InterruptedException {
     if (kit.catalog().isEmpty()) return;
     // The keys in the kit are needed to ask, and the group's own place must not have them yet.
     Path keys = Files.createTempDirectory(Files.createDirectories(into.directory()), "asking-");
     try {
       kit.restore(keys);
-      Optional<CatalogCopy> newest =
-          copies(new Layout(keys)).stream()
-              .max(Comparator.comparingLong(CopiesElsewhere::revision));
-      if (newest.filter(copy -> revision(copy) > revision(kit.catalog().get())).isPresent())
-        newest.get().store(FileDirectory.at(into.operator()));
+      Optional<CatalogCopy> here = newestIn(into, kit.group());
+      List<CatalogCopy> copies = copies(new Layout(keys), kit.catalog().get());
+      if (here.isPresent()) storeLater(copies, here.get(), into);
+      else storeNewest(copies.stream(), kit.catalog().get(), into);
     } finally {
       try (Stream<Path> files = Files.walk(keys)) {
         for (Path file : files.sorted(Comparator.reverseOrder()).toList()) Files.delete(file);
@@ -63,31 +68,69 @@ public final class CopiesElsewhere {
     }
   }
 
+  /** A copy of another history, such as a rehearsal, may have higher numbers (rule J5). */
+  private static void storeLater(List<CatalogCopy> copies, CatalogCopy here, Layout into)
+      throws IOException {
+    storeNewest(copies.stream().filter(copy -> history(copy).equals(history(here))), here, into);
+  }
+
+  private static void storeNewest(Stream<CatalogCopy> copies, CatalogCopy known, Layout into)
+      throws IOException {
+    Optional<CatalogCopy> newest =
+        copies
+            .filter(copy -> revision(copy) > revision(known))
+            .max(Comparator.comparingLong(CopiesElsewhere::revision));
+    if (newest.isPresent()) newest.get().store(FileDirectory.at(into.operator()));
+  }
+
+  private static String history(CatalogCopy copy) {
+    return copy.records().mark().history().id();
+  }
+
+  private static Optional<CatalogCopy> newestIn(Layout layout, String group) throws IOException {
+    return new CatalogCopies(layout, group).newest().map(CatalogCopies.Found::copy);
+  }
+
   private static long revision(CatalogCopy copy) {
     return copy.records().mark().revision();
   }
 
-  private List<CatalogCopy> copies(Layout keys) throws IOException, InterruptedException {
+  /** Asks all servers at the same time, because dead hosts must not delay a start for long. */
+  private List<CatalogCopy> copies(Layout keys, CatalogCopy known)
+      throws IOException, InterruptedException {
     GroupFile group = GroupFile.read(keys);
+    List<String> others =
+        known.records().servers().stream()
+            .map(ServerRecord::name)
+            .filter(name -> !group.has(name))
+            .toList();
+    if (others.isEmpty()) return List.of();
     Authority authority = Authority.load(group.group(), keys.authority().resolve("ca.crt"));
-    List<CatalogCopy> copies = new ArrayList<>();
+    Queue<CatalogCopy> copies = new ConcurrentLinkedQueue<>();
     try (GroupConnection connection = new GroupConnection(keys, time)) {
       Servers servers = connection.servers(group);
-      for (ServerRecord server : kit.catalog().orElseThrow().records().servers()) {
-        if (group.has(server.name())) continue; // It was on the lost host.
-        try {
-          Reply reply = servers.call(server.name(), new Command.ReadCopy());
-          if (reply instanceof Reply.CopyOfCatalog(var file))
-            CatalogCopy.read(file.toArray(), server.name())
-                .filter(copy -> isProven(copy, authority))
-                .ifPresent(copies::add);
-          else LOG.info("{} gave no copy of the catalog: {}", server.name(), reply);
-        } catch (IOException e) {
-          LOG.info("{} was not reached: {}", server.name(), e.getMessage());
-        }
-      }
+      List<Thread> asking =
+          others.stream()
+              .map(name ->
+                  time.fork("copy of " + name, () -> copy(servers, name).ifPresent(copies::add)))
+              .toList();
+      for (Thread one : asking) one.join();
     }
-    return copies;
+    return copies.stream().filter(copy -> isProven(copy, authority)).toList();
+  }
+
+  private static Optional<CatalogCopy> copy(Servers servers, String server) {
+    try {
+      Reply reply = servers.call(server, new Command.ReadCopy());
+      if (reply instanceof Reply.CopyOfCatalog(var file))
+        return CatalogCopy.read(file.toArray(), server);
+      LOG.info("{} gave no copy of the catalog: {}", server, reply);
+    } catch (IOException e) {
+      LOG.info("{} was not reached: {}", server, e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return Optional.empty();
   }
 
   /** A server that was taken over could invent a later state (rule U9). */

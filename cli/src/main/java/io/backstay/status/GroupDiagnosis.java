@@ -78,7 +78,8 @@ final class GroupDiagnosis {
     for (VolumeDiagnosis volume : volumes)
       problems.put(volume.record().volume(), volume.problems(heard.lateness(), heard.placement()));
     List<Problem> ofServers = new ArrayList<>(byServer.all(volumes));
-    if (itsRecord == Condition.FINE)
+    // An old catalog is replaced by a copy that knows them.
+    if (itsRecord == Condition.FINE && !byServer.isCatalogOld())
       unknown(problems.keySet()).forEach(one -> ofServers.add(one.problem()));
     return group.isOfFirstHost()
         ? new Result(ofServers, problems)

@@ -232,7 +232,7 @@ final class ServerProblems {
    * or one of them knows a later state of the same history, the catalog itself is the old one (rule
    * J5).
    */
-  private boolean isCatalogOld() {
+  boolean isCatalogOld() {
     List<StatusReport.Server> others = others();
     long answering =
         report.servers().stream()

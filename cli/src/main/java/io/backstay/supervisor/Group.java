@@ -529,12 +529,15 @@ public final class Group {
    * Kills every process of the group without a request to stop, to clean up after a killed demo.
    */
   public void kill() throws IOException, InterruptedException {
-    Stop stop = new Stop(processes, time);
     List<String> names = new ArrayList<>(List.of(Member.SUPERVISOR));
     if (layout.exists()) names.addAll(Member.stopOrder(GroupFile.read(layout)));
-    for (String name : names) {
-      for (ProcessIdentity process : processes.findAll(name)) stop.kill(process);
-    }
+    for (String name : names) kill(name);
+  }
+
+  /** Kills one process. The supervisor starts it again, unless its files are lost or old. */
+  public void kill(String name) throws IOException, InterruptedException {
+    Stop stop = new Stop(processes, time);
+    for (ProcessIdentity process : processes.findAll(name)) stop.kill(process);
   }
 
   /** The running process of a server, or of "temporal" or "supervisor". */

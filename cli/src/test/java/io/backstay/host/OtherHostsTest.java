@@ -241,7 +241,7 @@ class OtherHostsTest {
     catalog.close();
 
     Layout anew = new Layout(directory.resolve("anew"));
-    new CopiesElsewhere(old, now).fetch(anew);
+    new CopiesElsewhere(now).fetch(old, anew);
     assertThat(anew.directory().toFile().list()).containsExactly("operator");
     assertThat(RemovedSince.find(anew, old).servers()).containsExactly("a0");
   }
