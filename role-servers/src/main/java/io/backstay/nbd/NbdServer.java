@@ -27,7 +27,6 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -361,13 +360,9 @@ public final class NbdServer implements AutoCloseable {
   /** The certificate of a removed operator is still valid (rule N4). */
   private void closeIfRemoved(Channel socket) {
     String key = socket.attr(Negotiation.OPERATOR_KEY).get();
-    try {
-      if (key == null || tls.orElseThrow().operators().test(key)) return;
-      LOG.warn("the operator at {} was removed from the group", socket.remoteAddress());
-      socket.close();
-    } catch (UncheckedIOException e) {
-      LOG.debug("{}", e.getMessage());
-    }
+    if (key == null || tls.orElseThrow().operators().test(key)) return;
+    LOG.warn("the operator at {} was removed from the group", socket.remoteAddress());
+    socket.close();
   }
 
   // ---- the end

@@ -3,12 +3,13 @@ package io.backstay.server;
 import io.backstay.model.OperatorList;
 import io.backstay.seam.Directory;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The operators that a server accepts (rule N4). On other hosts than that of the group's authority,
@@ -16,7 +17,9 @@ import java.util.function.Predicate;
  * destroy its copies with the authority's key alone. On the host of the authority, all are accepted
  * that it has certified, except those that were removed.
  */
-public record OperatorKeys(Directory directory) implements Predicate<String> {
+public final class OperatorKeys implements Predicate<String> {
+  private static final Logger LOG = LoggerFactory.getLogger(OperatorKeys.class);
+
   /** One key in each line, as {@link io.backstay.authority.PeerUri#key} describes it. */
   public static final String FILE = "operator-keys";
 
@@ -27,6 +30,19 @@ public record OperatorKeys(Directory directory) implements Predicate<String> {
   private static final String REMOVED = "!";
 
   private static final String VERSION = "version ";
+
+  private final Directory directory;
+
+  /** The lines as they were read last. */
+  private volatile List<String> known = List.of(ANY);
+
+  /**
+   * @throws IOException if the file exists and cannot be read
+   */
+  public OperatorKeys(Directory directory) throws IOException {
+    this.directory = directory;
+    read();
+  }
 
   @Override
   public boolean test(String key) {
@@ -39,26 +55,34 @@ public record OperatorKeys(Directory directory) implements Predicate<String> {
     return lines().stream().filter(line -> line.startsWith(REMOVED)).toList();
   }
 
+  /**
+   * If the disk fails or the file is gone, the last lines stay valid. Operators must be able to ask
+   * what is wrong, and removed ones must not come back.
+   */
   private List<String> lines() {
     try {
-      return directory.has(FILE)
-          ? new String(directory.read(FILE), StandardCharsets.US_ASCII).lines().toList()
-          : List.of(ANY);
+      read();
     } catch (IOException e) {
-      throw new UncheckedIOException("the keys of the operators cannot be read", e);
+      LOG.debug("the keys of the operators cannot be read: {}", e.getMessage());
     }
+    return known;
+  }
+
+  private void read() throws IOException {
+    if (directory.has(FILE))
+      known = new String(directory.read(FILE), StandardCharsets.US_ASCII).lines().toList();
   }
 
   /** Uses the list, unless it is older than the present one. */
   void follow(OperatorList list) throws IOException {
-    List<String> known = lines();
+    List<String> before = lines();
     boolean isOld =
-        known.stream()
+        before.stream()
             .filter(line -> line.startsWith(VERSION))
             .anyMatch(line -> Long.parseLong(line.substring(VERSION.length())) >= list.version());
     if (isOld) return;
     List<String> next = linesOf(list);
-    if (known.contains(ANY)) next.add(ANY);
+    if (before.contains(ANY)) next.add(ANY);
     write(next);
   }
 
@@ -72,5 +96,6 @@ public record OperatorKeys(Directory directory) implements Predicate<String> {
 
   public void write(Collection<String> lines) throws IOException {
     directory.publish(FILE, String.join("\n", lines).getBytes(StandardCharsets.US_ASCII));
+    known = List.copyOf(lines);
   }
 }
