@@ -96,8 +96,8 @@ run_tests() {
     "") ;;
     --quick) run_quick_tests || exit 1; return ;;
     --long) long=true ;;
-    --day) day=${2:?"--day needs a date such as $day"} ;;
-    *) die 2 "usage: backstay test [--quick | --long | --day DATE]   (one test: mvn -pl MODULE -am test -Dtest=NAME)" ;;
+    --day) day=${2:?"--day needs a date such as $day, or: all"} ;;
+    *) die 2 "usage: backstay test [--quick | --long | --day DATE | --day all]   (one test: mvn -pl MODULE -am test -Dtest=NAME)" ;;
   esac
   require_app ""
   require_tools

@@ -140,7 +140,7 @@ class OrdinaryUserTest {
     assertThat(said()).contains("permission denied", "run the command as root");
   }
 
-  @Slow(turn = 2)
+  @Slow(turn = 0)
   @Test
   void aGroupIsStartedUsedAndStoppedWithoutAnyRights() throws Exception {
     JsonNode status = backstay("up");

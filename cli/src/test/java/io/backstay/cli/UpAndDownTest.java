@@ -56,7 +56,7 @@ class UpAndDownTest {
         .allSatisfy(name -> assertThat(LiveGroup.state(status, name)).as(name).isEqualTo("UP"));
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 4)
   @Test
   @Order(1)
   void aLauncherThatIsKilledInTheMiddleOfUpHindersNoOtherUp() throws Exception {
@@ -115,7 +115,7 @@ class UpAndDownTest {
     assertThat(after).isEqualTo(before);
   }
 
-  @Slow(turn = 2)
+  @Slow(turn = 5)
   @Test
   @Order(4)
   void serversOutliveTheSupervisorAndAreAdoptedByTheNextOne() throws Exception {
@@ -211,7 +211,7 @@ class UpAndDownTest {
     return LiveGroup.state(group.status(), server);
   }
 
-  @Slow(turn = 2)
+  @Slow(turn = 1)
   @Test
   @Order(7)
   void aGroupThatWasStartedForAnotherProcessStopsWithIt() throws Exception {
@@ -258,7 +258,7 @@ class UpAndDownTest {
     assertThat(group.backstay("up", "--proxies", "1").exit()).as("it takes none away").isEqualTo(4);
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 3)
   @Test
   @Order(9)
   void downStopsEverythingAndUpBringsTheSameGroupBack() {

@@ -49,7 +49,7 @@ class DemoTest {
     assertThat(ProcessTable.ofThisMachine().withArguments(List.of(settings))).isEmpty();
   }
 
-  @Slow(turn = 1)
+  @Slow(turn = 6)
   @Test
   void whereNoTemporalServerCanBeHadTheDemoDoesWithoutAndSaysWhatIsLost() throws Exception {
     Assumptions.assumeTrue(hasTools(), "e2fsprogs is missing");

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Hosts and operators that come, change and go while a group works. */
-@Slow(turn = 2)
+@Slow(turn = 5)
 class ChangedHostsTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
   private static final Duration WITHIN = Duration.ofMinutes(1);

@@ -66,7 +66,7 @@ class ContinuousProofTest {
     return ContinuousVolume.add(group, name, ARCHIVES, seed, options.toArray(String[]::new));
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anyMomentComesBackWhateverWasKilledWhileItWasWritten() throws Exception {
@@ -96,7 +96,7 @@ class ContinuousProofTest {
    * Rules X1 and X2: log that the storage has released is only at p0. The archives still wait for
    * it hours later. Old diffs that p0 sends again after an apply change nothing.
    */
-  @Slow(turn = 2)
+  @Slow(turn = 6)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aProxyThatComesBackWithOldDiffsClosesTheGapAndCanDoNoHarm() throws Exception {
@@ -226,7 +226,7 @@ class ContinuousProofTest {
   }
 
   /** Rule M4: the age depends on evidence, which also arrives if there are no new writes. */
-  @Slow(turn = 1)
+  @Slow(turn = 4)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeThatNobodyWritesToDoesNotAge() throws Exception {

@@ -91,7 +91,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 1)
+  @Slow(turn = 5)
   void aFullBackupThatFindsNoSpaceGoesOnWhenThereIsRoom(@TempDir Path directory) throws Exception {
     leaveRoom(archive, SCARCE_MEBIBYTES);
     Path source = Volumes.make(directory.resolve("plain.img"), 3 * SCARCE_MEBIBYTES, seed);
@@ -113,7 +113,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 1)
+  @Slow(turn = 3)
   void aFullArchiveIsSaidAndTakesAllWhenThereIsRoom() throws Exception {
     try (ContinuousVolume volume = add("archive")) {
       volume.backUp();
@@ -131,7 +131,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 0)
+  @Slow(turn = 4)
   void aFullProxyIsSaidAndTakesAllWhenItsArchiveDoes() throws Exception {
     leaveRoom(archive, PLENTY_MEBIBYTES);
     try (ContinuousVolume volume = add("proxy")) {

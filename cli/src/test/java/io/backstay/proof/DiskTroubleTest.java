@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
-@Slow(turn = 2)
+@Slow(turn = 5)
 class DiskTroubleTest {
   private static final int MEBIBYTES = 32;
   private static final int IMAGES = 4;

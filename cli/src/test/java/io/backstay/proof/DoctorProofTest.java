@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * write (rules P1, P6 and P8).
  */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 2)
+@Slow(turn = 5)
 class DoctorProofTest {
   private static final int IMAGES = 2;
   private static final Duration REST = Duration.ofMillis(20);

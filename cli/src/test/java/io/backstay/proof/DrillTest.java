@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** A rehearsed failure is detected and repaired, and nothing is lost (rules P9, P10 and P17). */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 2)
+@Slow(turn = 6)
 class DrillTest {
   private static final int EACH_DAY = 1;
 

@@ -133,7 +133,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 5)
   @Test
   void aRunThatIsResetGoesOnWithItsOperationRuleK3() throws Exception {
     Volume volume = add();
@@ -167,7 +167,7 @@ class FailuresTest {
   }
 
   /** Twenty seconds in CI, two minutes with {@code --long}. */
-  @Slow(turn = 1)
+  @Slow(turn = 2)
   @Test
   @ResourceLock(value = TEMPORAL, mode = READ_WRITE)
   void theTransferGoesOnWhileTemporalIsAwayRuleK3() throws Exception {
@@ -191,7 +191,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 1)
+  @Slow(turn = 6)
   @Test
   void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsWhatIsDurableRuleK3()
       throws Exception {
@@ -214,7 +214,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 2)
+  @Slow(turn = 1)
   @Test
   void aCancelledRestoreLeavesBothServersSteadyAndHoldsNothingRuleX10() throws Exception {
     Volume volume = add();

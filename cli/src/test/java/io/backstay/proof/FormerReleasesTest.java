@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * The servers of today work on with a group of each release (rule N12): every point has the bytes
  * that were written then, {@code doctor} finds nothing, and the next backup succeeds.
  */
-@Slow(turn = 0)
+@Slow(turn = 4)
 class FormerReleasesTest {
   private static final String PACKED = ".tar.xz";
   private static final Path ROOT =

@@ -66,7 +66,7 @@ class KilledStorageTest {
     return group.succeed("volume", "show", volume).path("volume");
   }
 
-  @Slow(turn = 1)
+  @Slow(turn = 4)
   @Test
   void aClientThatWritesSurvivesAllKills() throws Exception {
     Path own = Files.createDirectory(directory.resolve("writes"));
@@ -83,7 +83,7 @@ class KilledStorageTest {
     }
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 5)
   @Test
   void everyWriteThatWasAcknowledgedIsReadBack() throws Exception {
     Path own = Files.createDirectory(directory.resolve("fio"));
@@ -117,7 +117,7 @@ class KilledStorageTest {
         .start();
   }
 
-  @Slow(turn = 1)
+  @Slow(turn = 0)
   @Test
   void aDatabaseSeesNothingButPauses() throws Exception {
     need("setpriv", "losetup", "/usr/lib/postgresql/*/bin/pgbench");

@@ -71,7 +71,7 @@ class PointsProofTest {
   }
 
   /** Rule M4. */
-  @Slow(turn = 0)
+  @Slow(turn = 1)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anyMomentIsRestoredByItsTimeAndANamedOneByItsLabel() throws Exception {
@@ -115,7 +115,7 @@ class PointsProofTest {
   }
 
   /** Rule P13. */
-  @Slow(turn = 1)
+  @Slow(turn = 2)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveIsComparedWithTheSourceWhileAClientWrites() throws Exception {
@@ -133,7 +133,7 @@ class PointsProofTest {
    * Rules X8, X9 and X10: while a point is read, an apply rewrites the base before it, and a merge
    * combines the diffs after it.
    */
-  @Slow(turn = 2)
+  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anExportIsThereAtOnceAndStaysWhatItIsWhileItsChainIsFolded() throws Exception {
@@ -168,7 +168,7 @@ class PointsProofTest {
     assertThat(answer.exit()).as("%s", answer).isZero();
   }
 
-  @Slow(turn = 2)
+  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aWritableExportHasItsOwnBytesAlsoAfterItsArchiveDiedAndLeavesThePointAsItIs()
@@ -210,7 +210,7 @@ class PointsProofTest {
   /**
    * Rules X9, P19: a damaged byte is reported and never returned, and the other archive heals it.
    */
-  @Slow(turn = 0)
+  @Slow(turn = 2)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aRottenDiffIsRefusedAndNamedAndTheOtherArchiveRestores() throws Exception {
@@ -254,7 +254,7 @@ class PointsProofTest {
   }
 
   /** Rule X3: a foreign file never counts as a diff, and is never deleted. */
-  @Slow(turn = 0)
+  @Slow(turn = 2)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void whatDoesNotBelongAmongTheDiffsIsLeftAloneAndNamed() throws Exception {
@@ -282,7 +282,7 @@ class PointsProofTest {
   }
 
   /** Rule X4 with an independent client: the backup has the state of the volume at its end. */
-  @Slow(turn = 2)
+  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeIsBackedUpWhileFioWritesToIt() throws Exception {

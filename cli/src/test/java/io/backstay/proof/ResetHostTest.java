@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The first host is reset to a snapshot, with its catalog and all copies of it there (rule N1). */
-@Slow(turn = 0)
+@Slow(turn = 1)
 class ResetHostTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
   private static final String RESET =

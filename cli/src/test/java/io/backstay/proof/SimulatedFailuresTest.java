@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Failures that somebody simulates in a running group, and that end by themselves (rule P18). */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 1)
+@Slow(turn = 6)
 class SimulatedFailuresTest {
   private static final int IMAGES = 2;
   private static final Duration REST = Duration.ofMillis(20);

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
-@Slow(turn = 1)
+@Slow(turn = 6)
 class SmallFilesTest {
   @AutoClose private LiveGroup group;
 

@@ -69,7 +69,7 @@ class StrangersTest {
     return other;
   }
 
-  @Slow(turn = 0)
+  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveOfAnotherGroupGetsNothingRuleK1() throws Exception {
@@ -77,7 +77,7 @@ class StrangersTest {
     assertRefused("vol0", config, "certificate");
   }
 
-  @Slow(turn = 1)
+  @Slow(turn = 0)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aServerWithTheCertificateOfAnotherIsNotTheArchiveRuleK5() throws Exception {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group that uses a Temporal cluster on PostgreSQL (rule N10). */
-@Slow(turn = 2)
+@Slow(turn = 5)
 class TemporalClusterTest {
   private static final int MEBIBYTES = 64;
 

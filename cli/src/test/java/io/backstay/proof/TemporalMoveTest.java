@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group moves to a Temporal server that it does not run itself (rule N10). */
-@Slow(turn = 2)
+@Slow(turn = 1)
 class TemporalMoveTest {
   private static final int MEBIBYTES = 64;
   private static final String NAME = "temporal.example.com";

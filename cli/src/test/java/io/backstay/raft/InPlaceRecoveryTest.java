@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real group recovers a real dqlite cluster (rule P22). */
-@Slow(turn = 2)
+@Slow(turn = 6)
 class InPlaceRecoveryTest {
   @TempDir Path directory;
 

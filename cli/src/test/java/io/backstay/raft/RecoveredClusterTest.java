@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Real dqlite clusters are broken and recovered. After each recovery, the program of the cluster
  * starts, and has every row that was acknowledged (rule P21).
  */
-@Slow(turn = 1)
+@Slow(turn = 3)
 class RecoveredClusterTest {
   @TempDir Path directory;
 

@@ -21,7 +21,7 @@ class TrainingTest {
 
   @TempDir Path temporary;
 
-  @Slow(turn = 2)
+  @Slow(turn = 5)
   @Test
   void theTrainingOfServersMovesBytesThroughAllOfThem() throws IOException, InterruptedException {
     Path output = temporary.resolve("output");

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * While that is frozen, the guest writes nothing.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Slow(turn = 0)
+@Slow(turn = 3)
 class GuestAgentTest {
   private static final int MIB = 1 << 20;
   private static final int LOOKS_MAX = 1200;

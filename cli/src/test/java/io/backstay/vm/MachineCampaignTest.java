@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * around it fails. Each point is exactly one moment of both disks, and the guest never sees an
  * error (rules V1, V2, V4, V5 and V6).
  */
-@Slow(turn = 2)
+@Slow
 @EnabledIfSystemProperty(named = "backstay.long", matches = "true")
 @Timeout(value = 90, unit = TimeUnit.MINUTES)
 class MachineCampaignTest {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Rules K1 and K2 after crashes: changes with a reply stay. A change without a reply exists
  * completely or not at all. An epoch that one run got is never given to another one.
  */
-@Slow(turn = 2)
+@Slow(turn = 1)
 class CatalogPowerLossTest {
   private static final boolean LONG = Boolean.getBoolean("backstay.long");
 

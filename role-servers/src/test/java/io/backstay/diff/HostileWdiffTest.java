@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Damaged files are refused, or have the same content as before. They never give other data and
  * never cause an endless loop.
  */
-@Slow(turn = 2)
+@Slow(turn = 6)
 class HostileWdiffTest {
   private static final int SEEDS = 1500;
   private static final int IMAGE_BYTES = 65536;

@@ -19,7 +19,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 /** Rule X8: a chain of diffs read as one. */
-@Slow(turn = 0)
+@Slow(turn = 1)
 class DiffLayerTest {
   private static final int MIB = 1 << 20;
   private static final int SECTORS = 10_001;

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * the log, and harm nothing else.
  */
 @Timeout(600)
-@Slow(turn = 0)
+@Slow(turn = 6)
 class FuzzTest {
   private static final int CONNECTIONS = Boolean.getBoolean("backstay.long") ? 4_000 : 300;
   private static final int GOOD_FRAMES_MAX = 14;

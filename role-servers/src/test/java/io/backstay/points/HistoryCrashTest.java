@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
  * an apply or a merge, all listed points still have the data of their moment.
  */
 @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Slow(turn = 1)
+@Slow(turn = 4)
 class HistoryCrashTest {
   private static final boolean LONG = Boolean.getBoolean("backstay.long");
   private static final int SECTORS = 2100;

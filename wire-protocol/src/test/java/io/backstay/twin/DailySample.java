@@ -16,10 +16,12 @@ import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
  * Selects from slow tests: all with {@code --long}, otherwise a few, and others each day. {@code
- * -Dbackstay.day=2026-12-21} selects those of another day.
+ * -Dbackstay.day=2026-12-21} selects those of another day, and {@code -Dbackstay.day=all} the tests
+ * of all turns.
  */
 public final class DailySample implements ExecutionCondition {
-  private static final int TURNS = 3;
+  private static final int TURNS = 7;
+  private static final String ALL_DAYS = "all";
 
   private static boolean isLong() {
     return Boolean.getBoolean("backstay.long");
@@ -28,7 +30,7 @@ public final class DailySample implements ExecutionCondition {
   /** Days since 1970, in UTC. */
   private static long day() {
     return Optional.ofNullable(System.getProperty("backstay.day"))
-        .filter(day -> !day.isBlank())
+        .filter(day -> !day.isBlank() && !day.equals(ALL_DAYS))
         .map(LocalDate::parse)
         .orElseGet(() -> LocalDate.ofInstant(Time.system().now(), ZoneOffset.UTC))
         .toEpochDay();
@@ -55,7 +57,8 @@ public final class DailySample implements ExecutionCondition {
         AnnotationSupport.findAnnotation(context.getElement(), Slow.class)
             .map(Slow::turn)
             .orElse(Slow.EACH_DAY);
-    return isLong() || turn == Slow.EACH_DAY || day() % TURNS == turn
+    boolean isAll = isLong() || ALL_DAYS.equals(System.getProperty("backstay.day"));
+    return isAll || turn == Slow.EACH_DAY || day() % TURNS == turn
         ? ConditionEvaluationResult.enabled("it is its turn")
         : ConditionEvaluationResult.disabled("runs on another day, and with --long");
   }

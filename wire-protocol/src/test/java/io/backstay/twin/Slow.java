@@ -18,6 +18,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 public @interface Slow {
   int EACH_DAY = -1;
 
-  /** 0, 1 or 2: the test runs on one day of three, to limit the total time. */
+  /** From 0 to 6: the test runs on one day of the week, to limit the total time. */
   int turn() default EACH_DAY;
 }
