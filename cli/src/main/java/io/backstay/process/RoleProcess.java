@@ -26,7 +26,6 @@ import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
-import io.backstay.server.OperatorKeys;
 import io.backstay.server.PathUses;
 import io.backstay.server.RoleParts;
 import io.backstay.server.RoleService;
@@ -155,7 +154,7 @@ public final class RoleProcess {
             Path.of(config.directory(), SOCKETS),
             config.role() == Role.ARCHIVE ? NbdLimits.EXPORTS : NbdLimits.DEFAULT,
             ServerProcess.credentials(config),
-            new OperatorKeys(FileDirectory.at(Path.of(config.directory()))),
+            process.operators(),
             time,
             process.metrics());
     if (config.nbdListen().isPresent()) door.listen(config.nbdListen().get());

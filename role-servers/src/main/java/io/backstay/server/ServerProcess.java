@@ -39,6 +39,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -217,6 +218,11 @@ public final class ServerProcess implements AutoCloseable {
 
   public MeterRegistry metrics() {
     return metrics.registry();
+  }
+
+  /** Accepts the keys of present operators, for all listeners of this server (rule N4). */
+  public Predicate<String> operators() {
+    return operators;
   }
 
   /** The address of /metrics, /health and /ready, with the real port. */
