@@ -115,7 +115,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
     ArchiveParts at = new ArchiveParts(parts, store, histories, points);
     this.applies = new ApplyWork(at, admission);
     this.merges = new MergeWork(at, admission);
-    this.policies = new SetRetentionWork(admission);
+    this.policies = new SetRetentionWork(parts.time(), admission);
     this.locks = new Locks(parts, points);
     this.replications = new ReplicateWork(parts, store, histories, points, merges, locks);
     this.retentions =

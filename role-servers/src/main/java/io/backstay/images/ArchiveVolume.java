@@ -13,6 +13,7 @@ import io.backstay.volume.Ledger;
 import io.backstay.volume.StateTable;
 import io.backstay.volume.VolumeMetadata;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -34,6 +35,7 @@ import java.util.function.Predicate;
  * @param nextSerial number of the next image's files; never used twice
  * @param sessions of a logged volume's log (rule M2)
  * @param retention policy for the removal of points; empty if all points stay (rule T1)
+ * @param policies replaced and shared policies, and when the policy was last set
  * @param deletion present in a volume that was cleared; it counts only after the volume was put
  *     aside, see {@link #isDeleted}
  * @param deletedPoints points that an operator deleted, by gid. Nobody sees them any more, and
@@ -52,6 +54,7 @@ public record ArchiveVolume(
     FollowedSessions sessions,
     Ledger ledger,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> retention,
+    PolicyHistory policies,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Deletion> deletion,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<Long, Deletion> deletedPoints)
     implements VolumeMetadata<ArchiveVolume> {
@@ -101,6 +104,7 @@ public record ArchiveVolume(
     holds = List.copyOf(holds);
     sessions = sessions == null ? FollowedSessions.NONE : sessions;
     Objects.requireNonNull(ledger, "ledger");
+    policies = policies == null ? PolicyHistory.in(ledger, retention) : policies;
     if ((state == State.CLEAR) != record.isEmpty()
         || (state == State.ARCHIVED) == images.isEmpty()) {
       throw new IllegalArgumentException(
@@ -123,6 +127,7 @@ public record ArchiveVolume(
         FollowedSessions.NONE,
         Ledger.EMPTY,
         Optional.empty(),
+        PolicyHistory.NONE,
         Optional.empty(),
         Map.of());
   }
@@ -213,6 +218,7 @@ public record ArchiveVolume(
         FollowedSessions.NONE,
         ledger,
         Optional.empty(),
+        PolicyHistory.NONE,
         Optional.empty(),
         Map.of());
   }
@@ -303,9 +309,18 @@ public record ArchiveVolume(
     return record.orElseThrow().copies().size() == 1 ? next : Math.max(next, epoch);
   }
 
-  /** Uses this policy from now on. */
-  public ArchiveVolume keeping(Optional<RetentionPolicy> policy) {
-    return change(its -> its.retention = policy);
+  /** Uses this policy of its own from now on. */
+  public ArchiveVolume keeping(Optional<RetentionPolicy> policy, Instant now) {
+    return change(its -> {
+      its.retention = policy;
+      its.policies = policies.set(retention, policy, now);
+    });
+  }
+
+  /** Records that a run uses this shared policy. No change if the volume has its own. */
+  public ArchiveVolume sharing(RetentionPolicy policy, Instant now) {
+    if (retention.isPresent()) return this;
+    return change(its -> its.policies = policies.sharing(policy, now));
   }
 
   /** The same metadata with other images, in the order of their gids. */
@@ -365,6 +380,7 @@ public record ArchiveVolume(
     private FollowedSessions sessions;
     private Ledger ledger;
     private Optional<RetentionPolicy> retention;
+    private PolicyHistory policies;
     private Optional<Deletion> deletion;
     private Map<Long, Deletion> deletedPoints;
 
@@ -381,6 +397,7 @@ public record ArchiveVolume(
       sessions = from.sessions;
       ledger = from.ledger;
       retention = from.retention;
+      policies = from.policies;
       deletion = from.deletion;
       deletedPoints = from.deletedPoints;
     }
@@ -399,6 +416,7 @@ public record ArchiveVolume(
           sessions,
           ledger,
           retention,
+          policies,
           deletion,
           deletedPoints);
     }

@@ -7,12 +7,9 @@ import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Image;
 import io.backstay.images.PointImage;
-import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
-import io.backstay.model.Work;
 import io.backstay.seam.BufferPool;
-import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.Payload;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
@@ -70,12 +67,7 @@ public record Rewrite(Instant since, Instant until, long bytes) {
 
   /** When an operator has looked at the volume and set its policy again. */
   static Instant seen(ArchiveVolume volume) {
-    return volume.ledger().entries().stream()
-        .filter(entry -> entry.work() instanceof Work.SetRetention)
-        .filter(entry -> entry.state() == State.DONE)
-        .map(LedgerEntry::changed)
-        .findFirst()
-        .orElse(Instant.EPOCH);
+    return volume.policies().lastSet().orElse(Instant.EPOCH);
   }
 
   /**

@@ -8,6 +8,7 @@ import io.backstay.images.FollowedSessions;
 import io.backstay.images.Image;
 import io.backstay.images.ImageFiles;
 import io.backstay.images.ImageNote;
+import io.backstay.images.PolicyHistory;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Session;
 import io.backstay.model.Signed;
@@ -75,6 +76,7 @@ public final class MetadataRebuild {
             record.kind() == VolumeKind.LOGGED ? followed(images, sessions) : FollowedSessions.NONE,
             Ledger.EMPTY,
             Optional.empty(),
+            PolicyHistory.NONE,
             Optional.empty(),
             Map.of());
     return new Found(metadata, left);

@@ -1,15 +1,10 @@
 package io.backstay.retention;
 
-import io.backstay.model.OperationReport.State;
+import io.backstay.images.ArchiveVolume;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Work;
-import io.backstay.volume.Ledger;
-import io.backstay.volume.LedgerEntry;
-import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -18,27 +13,17 @@ import java.util.stream.Collectors;
 
 /**
  * A retention policy that was replaced. What it keeps stays for some more days, so that a policy
- * that somebody made too short can be taken back (rule U13). The ledger of the volume has them.
+ * that somebody made too short can be taken back (rule U13).
  *
  * @param policy empty if it kept all points
  * @param until the end of these days
  */
 record FormerPolicy(Optional<RetentionPolicy> policy, Instant until) {
-  static final Duration STAYS_FOR = Duration.ofDays(7);
-
   /** Those that still count, the newest first. */
-  static List<FormerPolicy> in(Ledger ledger, Instant now) {
-    List<FormerPolicy> former = new ArrayList<>();
-    Optional<Instant> replaced = Optional.empty();
-    for (LedgerEntry entry : ledger.entries()) {
-      if (entry.work() instanceof Work.ClearVolume) break; // those of an earlier volume
-      if (!(entry.work() instanceof Work.SetRetention set) || entry.state() != State.DONE) continue;
-      Optional<Instant> until = replaced.map(at -> at.plus(STAYS_FOR));
-      if (until.filter(now::isBefore).isPresent())
-        former.add(new FormerPolicy(set.policy(), until.get()));
-      replaced = Optional.of(entry.changed());
-    }
-    return former;
+  static List<FormerPolicy> of(ArchiveVolume volume, Instant now) {
+    return volume.policies().waiting(now).stream()
+        .map(one -> new FormerPolicy(one.policy(), one.until()))
+        .toList();
   }
 
   /** The same points, and more of them stay. */

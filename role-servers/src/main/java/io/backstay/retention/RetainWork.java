@@ -133,13 +133,15 @@ public record RetainWork(
   }
 
   private List<FormerPolicy> former(ArchiveVolume volume) {
-    return FormerPolicy.in(volume.ledger(), parts.time().now());
+    return FormerPolicy.of(volume, parts.time().now());
   }
 
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Retain retain)
       throws RefusedException {
-    if (policy(before, retain).isPresent() || !before.deletedPoints().isEmpty()) return before;
+    Optional<RetentionPolicy> policy = policy(before, retain);
+    if (policy.isPresent()) return before.sharing(policy.get(), parts.time().now());
+    if (!before.deletedPoints().isEmpty()) return before;
     throw new RefusedException(
         Refusal.of(RefusalCode.WRONG_STATE, "the archive has no policy for the volume")
             .attempted("remove old points of " + start.volume())

@@ -31,6 +31,9 @@ class RetainTest {
   private static final RetentionPolicy LAST_TWO =
       new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
 
+  private static final RetentionPolicy LAST_HUNDRED =
+      new RetentionPolicy(100, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
+
   private TwinGroup group;
 
   @AfterEach
@@ -156,7 +159,7 @@ class RetainTest {
     group.start();
     group.addVolume(2 * MIB, 1);
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
-    set("long", new RetentionPolicy(100, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC));
+    set("long", LAST_HUNDRED);
     keepLastTwo();
     assertThat(planned())
         .allMatch(RemovalDecision::stays)
@@ -177,10 +180,25 @@ class RetainTest {
     done("retain", retaining("db-*,vol*", LAST_TWO));
     assertThat(gids()).containsExactly(0L, 3L, 4L);
 
-    set("all", new RetentionPolicy(100, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC));
+    set("all", LAST_HUNDRED);
     group.backUp("run/5", 7);
     done("own", retaining("*", LAST_TWO));
     assertThat(gids()).as("its own policy goes before that").hasSize(4);
+  }
+
+  @Test
+  void aShortenedSharedPolicyWaitsToo() throws Exception {
+    group = new TwinGroup();
+    group.start();
+    group.addVolume(2 * MIB, 1);
+    for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
+    done("long", retaining("*", LAST_HUNDRED));
+    group.archive.dieAndStart();
+    done("short", retaining("*", LAST_TWO));
+    assertThat(gids()).hasSize(5);
+    keepLastTwo();
+    done("own", new Work.Retain());
+    assertThat(gids()).hasSize(5);
   }
 
   private static Work retaining(String volumes, RetentionPolicy policy) {

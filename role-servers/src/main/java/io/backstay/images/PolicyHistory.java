@@ -1,0 +1,127 @@
+package io.backstay.images;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.SharedRetention;
+import io.backstay.model.Signed;
+import io.backstay.model.Work;
+import io.backstay.volume.Ledger;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MalformedFrameException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What an archive remembers about the retention policies of a volume, besides the current one. It
+ * is stored with the volume because the ledger drops old entries (rule G11).
+ *
+ * <p>A replaced policy keeps its points for 7 more days (rule U13). The first policy of a volume
+ * replaces nothing, so it does not wait. An explicit "keep all" counts as a policy.
+ *
+ * @param lastSet when an operator last set the volume's own policy. This acknowledges every rewrite
+ *     before that time (rule U14)
+ * @param shared the shared policy of the last retention run; empty if the volume has its own
+ * @param replaced newest first; may include some whose time is over
+ */
+public record PolicyHistory(
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lastSet,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> shared,
+    List<Replaced> replaced) {
+  public static final PolicyHistory NONE =
+      new PolicyHistory(Optional.empty(), Optional.empty(), List.of());
+
+  private static final Duration WAIT = Duration.ofDays(7);
+
+  static final int REPLACED_MAX = 8;
+
+  /**
+   * @param policy empty if it kept all points
+   * @param until its points are kept until this time
+   */
+  public record Replaced(Optional<RetentionPolicy> policy, Instant until) {}
+
+  public PolicyHistory {
+    replaced = List.copyOf(replaced);
+  }
+
+  /** The replaced policies that still keep their points, newest first. */
+  public List<Replaced> waiting(Instant now) {
+    return replaced.stream().filter(one -> now.isBefore(one.until)).toList();
+  }
+
+  /** After an operator has changed the volume's own policy. Empty stands for no policy. */
+  PolicyHistory set(Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
+    Optional<RetentionPolicy> before = from.or(() -> shared);
+    boolean isFirst = before.isEmpty() && lastSet.isEmpty();
+    return new PolicyHistory(
+        Optional.of(now),
+        to.isPresent() ? Optional.empty() : shared,
+        isFirst || before.equals(to) ? replaced : replacing(before, now));
+  }
+
+  /**
+   * After a run has brought this shared policy. If two shared policies cover the volume, they
+   * replace each other every day, so the points of both are kept.
+   */
+  PolicyHistory sharing(RetentionPolicy policy, Instant now) {
+    if (shared.equals(Optional.of(policy))) return this;
+    return new PolicyHistory(
+        lastSet, Optional.of(policy), shared.isEmpty() ? replaced : replacing(shared, now));
+  }
+
+  /**
+   * A series of changes must not push a policy out of the list before its time. So if the list is
+   * full, all points are kept for as long as the oldest two would have waited.
+   */
+  private List<Replaced> replacing(Optional<RetentionPolicy> policy, Instant now) {
+    List<Replaced> next = new ArrayList<>(replaced);
+    next.removeIf(one -> one.policy.equals(policy) && !one.until.isAfter(now.plus(WAIT)));
+    next.addFirst(new Replaced(policy, now.plus(WAIT)));
+    if (next.size() > REPLACED_MAX) {
+      Instant until = Collections.max(List.of(next.removeLast().until, next.removeLast().until));
+      next.add(new Replaced(Optional.empty(), until));
+    }
+    return next;
+  }
+
+  /**
+   * For metadata of an older build, which had this information only in its ledger.
+   *
+   * @param own the volume's own policy now
+   */
+  static PolicyHistory in(Ledger ledger, Optional<RetentionPolicy> own) {
+    List<LedgerEntry> done =
+        ledger.entries().stream()
+            .filter(entry -> entry.state() == State.DONE)
+            .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
+            .toList();
+    boolean wasSet = done.stream().anyMatch(entry -> entry.work() instanceof Work.SetRetention);
+    Optional<RetentionPolicy> current = wasSet ? Optional.empty() : own;
+    PolicyHistory history = NONE;
+    for (LedgerEntry entry : done.reversed()) {
+      if (entry.work() instanceof Work.SetRetention set) {
+        history = history.set(current, set.policy(), entry.changed());
+        current = set.policy();
+      } else if (entry.work() instanceof Work.Retain retain && current.isEmpty()) {
+        Optional<RetentionPolicy> shared = retain.shared().flatMap(PolicyHistory::read);
+        if (shared.isPresent()) history = history.sharing(shared.get(), entry.changed());
+      }
+    }
+    return history;
+  }
+
+  /** The signature is not checked: a remembered policy can only keep more points. */
+  private static Optional<RetentionPolicy> read(Signed signed) {
+    try {
+      return Optional.of(Cbor.read(signed.content().toArray(), SharedRetention.class).policy());
+    } catch (MalformedFrameException e) {
+      return Optional.empty();
+    }
+  }
+}
