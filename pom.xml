@@ -31,6 +31,8 @@
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
     <backstay.jdk>[25,26)</backstay.jdk>
+    <!-- Which tests run: "fixed", "all", or the number of a share. See io.backstay.twin.Selection. -->
+    <backstay.tests>fixed</backstay.tests>
     <backstay.long>false</backstay.long>
     <!-- Of the process that runs a module's tests: most of what tests do they do too seldom for the second compiler to pay. -->
     <backstay.test.compilers>-XX:TieredStopAtLevel=1</backstay.test.compilers>
@@ -279,6 +281,11 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-launcher</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.assertj</groupId>
       <artifactId>assertj-core</artifactId>
       <scope>test</scope>
@@ -362,6 +369,7 @@
             <argLine>${backstay.test.compilers} -XX:+UseSerialGC -Xmx2g -Djdk.trackAllThreads=false --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.lang=ALL-UNNAMED</argLine>
             <trimStackTrace>false</trimStackTrace>
             <systemPropertyVariables>
+              <backstay.tests>${backstay.tests}</backstay.tests>
               <backstay.long>${backstay.long}</backstay.long>
               <backstay.root>${maven.multiModuleProjectDirectory}</backstay.root>
               <java.awt.headless>true</java.awt.headless>
@@ -425,6 +433,18 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- A test that is named with -Dtest runs even if it is not in the fixed set. -->
+      <id>named-tests</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <properties>
+        <backstay.tests>named</backstay.tests>
+      </properties>
+    </profile>
     <profile>
       <!-- google-java-format must run on a JDK that knows the language it formats. -->
       <id>format</id>

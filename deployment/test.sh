@@ -1,7 +1,9 @@
-# Sourced by ./backstay: all tests of all modules, their tools, and one honest closing line.
+# Sourced by ./backstay: the tests of all modules, their tools, and one honest closing line.
 
 readonly tools_file=$root/deployment/test-tools.txt
 readonly reason_lines=15
+readonly slowest_shown=15
+readonly shares=12 # as in io.backstay.twin.Selection
 
 # Sets missing_tools and missing_packages from test-tools.txt.
 find_missing_tools() {
@@ -38,14 +40,26 @@ require_temporal() {
   fi
 }
 
+# Prints the reports that are newer than file $1.
+reports_since() {
+  find "$root" -maxdepth 4 -path '*/target/surefire-reports/TEST-*.xml' -newer "$1" -exec cat {} + 2>/dev/null
+}
+
 # Prints "PASSED FAILED SKIPPED" summed over the reports newer than file $1.
 count_results() {
-  find "$root" -maxdepth 4 -path '*/target/surefire-reports/TEST-*.xml' -newer "$1" -exec cat {} + 2>/dev/null | awk '
+  reports_since "$1" | awk '
     function number(name) { return match($0, " " name "=\"[0-9]+\"") ? substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 4) + 0 : 0 }
     /<testsuite / { head = 1 }
     head { tests += number("tests"); bad += number("errors") + number("failures"); skipped += number("skipped") }
     head && />/ { head = 0 }
     END { print tests - bad - skipped, bad + 0, skipped + 0 }'
+}
+
+# Prints the test classes that took longest, from the reports newer than file $1.
+show_slowest() {
+  echo "the slowest test classes (two run at a time):"
+  reports_since "$1" | sed -nE 's/.*<testsuite .* name="io\.backstay\.([^"]+)" time="([0-9]+)[^"]*".*/\2 \1/p' | sort -rn |
+    awk -v shown="$slowest_shown" 'NR <= shown { printf "%6d s  %s\n", $1, $2 }'
 }
 
 # Only tests that need no servers of their own, without a build of the application and without the style checks. Only changed files are
@@ -78,6 +92,7 @@ run_maven() {
   [[ ${PIPESTATUS[0]} == 0 ]] || code=1
   set -e
   read -r passed failed skipped < <(count_results "$start")
+  show_slowest "$start" >&2 || true
   rm -f "$start"
   ((passed + failed > 0)) || code=1
   ! grep -qE 'There was a timeout|forked VM terminated|Crashed tests' "$log" || code=1
@@ -89,15 +104,37 @@ run_maven() {
   ((code == 0 && failed == 0))
 }
 
+check_format() {
+  say "checking the format"
+  "${mvn[@]}" -q spotless:check >"$1" 2>&1 && return
+  say "!!! some files are not formatted (mvn spotless:apply fixes them):"
+  grep -hoE 'src/[^ ]+\.java' "$1" | sort -u >&2 || tail -n 20 "$1" >&2
+  return 1
+}
+
+# Prints the number of the share that the commit's hash chooses, or 1 outside of a git repository.
+share_of_commit() {
+  local commit
+  commit=$(git -c safe.directory="$root" -C "$root" rev-parse HEAD 2>/dev/null) || {
+    say "git knows no commit of $root, so the first share runs"
+    commit=0
+  }
+  echo $((16#${commit:0:8} % shares + 1))
+}
+
 run_tests() {
-  local long=false day log=$app_root/test.log code=0
-  printf -v day '%(%Y-%m-%d)T' -1
-  case ${1:-} in
-    "") ;;
-    --quick) run_quick_tests || exit 1; return ;;
-    --long) long=true ;;
-    --day) day=${2:?"--day needs a date such as $day, or: all"} ;;
-    *) die 2 "usage: backstay test [--quick | --long | --day DATE | --day all]   (one test: mvn -pl MODULE -am test -Dtest=NAME)" ;;
+  local tests=all long=false what log=$app_root/test.log code=0 again="./backstay test${*:+ $*}"
+  case $#:${1:-} in
+    0:) tests=fixed what="the fixed set of tests" ;;
+    1:--quick) run_quick_tests || exit 1; return ;;
+    1:--all) what="all tests" ;;
+    1:--long) long=true what="all tests and the long campaigns" ;;
+    [12]:--share)
+      tests=${2-$(share_of_commit)}
+      if [[ ! $tests =~ ^[1-9][0-9]?$ ]] || ((tests > shares)); then die 2 "--share takes a number from 1 to $shares, not '$tests'"; fi
+      what="share $tests of the tests outside the fixed set" again="./backstay test --share $tests" log=$app_root/test-share.log
+      ;;
+    *) die 2 "usage: backstay test [--quick | --all | --share [1..$shares] | --long]   (one test: mvn -pl MODULE -am test -Dtest=NAME)" ;;
   esac
   require_app ""
   require_tools
@@ -108,19 +145,10 @@ run_tests() {
   # Servers that live for a minute would spend half of it on compiling what they need once.
   export BACKSTAY_JAVA_OPTS="${BACKSTAY_JAVA_OPTS--XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=4}"
   lock
-  say "checking the format"
-  "${mvn[@]}" -q spotless:check >"$log" 2>&1 || {
-    code=1
-    say "!!! the format is not the house's (mvn spotless:apply mends it):"
-    grep -hoE 'src/[^ ]+\.java' "$log" | sort -u >&2 || tail -n 20 "$log" >&2
-  }
-  if [[ $long == true ]]; then
-    say "running all tests (log: $log)"
-  else
-    say "running the tests of $day (log: $log); slow ones take turns, '--day $day' runs the same again and '--long' runs all"
-  fi
+  [[ ${1:-} == --share ]] || check_format "$log" || code=1
+  say "running $what (log: $log); to run the same again: $again"
   # backstay.launcher: servers of a test start from what was built above, with its caches, and not from class files.
-  run_maven "$log" -Dbackstay.long=$long -Dbackstay.day="$day" \
+  run_maven "$log" -Dbackstay.tests="$tests" -Dbackstay.long=$long \
     -Dbackstay.launcher="$launcher" -Dbackstay.home="$java_home" verify || code=1
-  ((code == 0)) || exit 1
+  ((code == 0)) || die 1 "failed; to run the same tests again: $again"
 }

@@ -7,6 +7,7 @@ import io.backstay.group.Launch;
 import io.backstay.group.Layout;
 import io.backstay.seam.Time;
 import io.backstay.supervisor.Group;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.File;
@@ -140,7 +141,7 @@ class OrdinaryUserTest {
     assertThat(said()).contains("permission denied", "run the command as root");
   }
 
-  @Slow(turn = 0)
+  @Extra
   @Test
   void aGroupIsStartedUsedAndStoppedWithoutAnyRights() throws Exception {
     JsonNode status = backstay("up");

@@ -10,6 +10,7 @@ import io.backstay.group.Layout;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.FixedTime;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -56,7 +57,7 @@ class UpAndDownTest {
         .allSatisfy(name -> assertThat(LiveGroup.state(status, name)).as(name).isEqualTo("UP"));
   }
 
-  @Slow(turn = 4)
+  @Extra
   @Test
   @Order(1)
   void aLauncherThatIsKilledInTheMiddleOfUpHindersNoOtherUp() throws Exception {
@@ -95,7 +96,6 @@ class UpAndDownTest {
   @Test
   @Order(2)
   void upAgainChangesNothing() throws Exception {
-    // The test that usually starts the group does not run every day.
     group.up();
     TreeMap<String, Long> before = pids();
     String file = Files.readString(group.layout().groupFile());
@@ -115,10 +115,11 @@ class UpAndDownTest {
     assertThat(after).isEqualTo(before);
   }
 
-  @Slow(turn = 5)
+  @Extra
   @Test
   @Order(4)
   void serversOutliveTheSupervisorAndAreAdoptedByTheNextOne() throws Exception {
+    group.up();
     TreeMap<String, Long> before = pids();
     group.kill("supervisor");
     JsonNode status = group.status();
@@ -211,7 +212,7 @@ class UpAndDownTest {
     return LiveGroup.state(group.status(), server);
   }
 
-  @Slow(turn = 1)
+  @Extra
   @Test
   @Order(7)
   void aGroupThatWasStartedForAnotherProcessStopsWithIt() throws Exception {
@@ -228,10 +229,11 @@ class UpAndDownTest {
         });
   }
 
-  @Slow(turn = 0)
+  @Extra
   @Test
   @Order(8)
   void anotherGroupOnTheSameMachineIsNotTouched() throws Exception {
+    group.up();
     TreeMap<String, Long> before = pids();
     try (LiveGroup other = new LiveGroup(directory.resolve("other"))) {
       other.up();
@@ -258,10 +260,11 @@ class UpAndDownTest {
     assertThat(group.backstay("up", "--proxies", "1").exit()).as("it takes none away").isEqualTo(4);
   }
 
-  @Slow(turn = 3)
+  @Extra
   @Test
   @Order(9)
   void downStopsEverythingAndUpBringsTheSameGroupBack() {
+    group.up();
     String id = group.status().path("group").asText();
     String address = group.status().path("servers").path(0).path("address").asText();
     assertThat(group.backstay("down").fitting("down").path("stillRunning")).isEmpty();

@@ -7,6 +7,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.command.Tools;
 import io.backstay.group.Launch;
 import io.backstay.supervisor.ProcessTable;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -49,7 +50,7 @@ class DemoTest {
     assertThat(ProcessTable.ofThisMachine().withArguments(List.of(settings))).isEmpty();
   }
 
-  @Slow(turn = 6)
+  @Extra
   @Test
   void whereNoTemporalServerCanBeHadTheDemoDoesWithoutAndSaysWhatIsLost() throws Exception {
     Assumptions.assumeTrue(hasTools(), "e2fsprogs is missing");

@@ -95,7 +95,50 @@ class LauncherTest {
     return id.group(1);
   }
 
-  /** Only without further words, it runs the tests of this source tree. */
+  @Test
+  void theOptionsOfTestChooseTheTests() throws IOException {
+    Path jdk = prepareForTests();
+    assertThat(launcher(jdk).run("test").code()).isZero();
+    assertThat(mavenArguments()).content().contains("tests=fixed -Dbackstay.long=false");
+    launcher(jdk).run("test", "--all");
+    assertThat(mavenArguments()).content().contains("tests=all -Dbackstay.long=false");
+    assertThat(launcher(jdk).run("test", "--share", "7").err()).contains("61 s  proof.SomeTest");
+    assertThat(mavenArguments()).content().contains("tests=7 -Dbackstay.long=false");
+    assertThat(launcher(jdk).run("test", "--share", "13").code()).isEqualTo(2);
+  }
+
+  @Test
+  void theCommitChoosesTheShare() throws IOException {
+    Path jdk = prepareForTests();
+    executable(path.resolve("git"), "#!/bin/bash", "echo 0000001c" + "f".repeat(32));
+    assertThat(launcher(jdk).run("test", "--share").err()).contains("./backstay test --share 5");
+    assertThat(mavenArguments()).content().contains("-Dbackstay.tests=5 ");
+  }
+
+  /** Lets Maven report one test that passed, and returns a JDK. */
+  private Path prepareForTests() throws IOException {
+    executable(tree.resolve("deployment/temporal/install.sh"), "#!/bin/bash", "echo temporal");
+    Files.copy(ROOT.resolve("deployment/test.sh"), tree.resolve("deployment/test.sh"));
+    Files.createFile(tree.resolve("deployment/test-tools.txt"));
+    Files.writeString(
+        path.resolve("mvn"),
+        """
+
+        echo "$*" > maven-arguments
+        mkdir -p cli/target/surefire-reports
+        echo '<testsuite version="3.0.2" name="io.backstay.proof.SomeTest" time="61.5" tests="1">' \\
+          > cli/target/surefire-reports/TEST-SomeTest.xml
+        touch -d 2100-01-01 cli/target/surefire-reports/TEST-SomeTest.xml
+        """,
+        APPEND);
+    return jdk("jdk-25", "25");
+  }
+
+  private Path mavenArguments() {
+    return tree.resolve("maven-arguments");
+  }
+
+  /** Other words after "test" are a command of the program. */
   @Test
   void failuresOfAGroupAreTheProgramsBusiness() throws IOException {
     assertThat(launcher(jdk("jdk-25", "25")).run("test", "fail-server", "a0").out())

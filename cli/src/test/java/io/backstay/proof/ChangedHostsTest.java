@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Time;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Hosts and operators that come, change and go while a group works. */
-@Slow(turn = 5)
+@Extra
 class ChangedHostsTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
   private static final Duration WITHIN = Duration.ofMinutes(1);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.cli.LiveGroup;
 import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,7 +67,7 @@ class ContinuousProofTest {
     return ContinuousVolume.add(group, name, ARCHIVES, seed, options.toArray(String[]::new));
   }
 
-  @Slow(turn = 3)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anyMomentComesBackWhateverWasKilledWhileItWasWritten() throws Exception {
@@ -96,7 +97,7 @@ class ContinuousProofTest {
    * Rules X1 and X2: log that the storage has released is only at p0. The archives still wait for
    * it hours later. Old diffs that p0 sends again after an apply change nothing.
    */
-  @Slow(turn = 6)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aProxyThatComesBackWithOldDiffsClosesTheGapAndCanDoNoHarm() throws Exception {
@@ -207,7 +208,7 @@ class ContinuousProofTest {
   }
 
   /** Rule X1: with this setting, the storage releases only log that all archives have. */
-  @Slow(turn = 0)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aLostProxyCostsNothingWhereTheLogWaitsForTheArchives() throws Exception {
@@ -226,7 +227,7 @@ class ContinuousProofTest {
   }
 
   /** Rule M4: the age depends on evidence, which also arrives if there are no new writes. */
-  @Slow(turn = 4)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeThatNobodyWritesToDoesNotAge() throws Exception {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -91,7 +92,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 5)
+  @Extra
   void aFullBackupThatFindsNoSpaceGoesOnWhenThereIsRoom(@TempDir Path directory) throws Exception {
     leaveRoom(archive, SCARCE_MEBIBYTES);
     Path source = Volumes.make(directory.resolve("plain.img"), 3 * SCARCE_MEBIBYTES, seed);
@@ -113,7 +114,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 3)
+  @Extra
   void aFullArchiveIsSaidAndTakesAllWhenThereIsRoom() throws Exception {
     try (ContinuousVolume volume = add("archive")) {
       volume.backUp();
@@ -131,7 +132,7 @@ class ContinuousTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 4)
+  @Extra
   void aFullProxyIsSaidAndTakesAllWhenItsArchiveDoes() throws Exception {
     leaveRoom(archive, PLENTY_MEBIBYTES);
     try (ContinuousVolume volume = add("proxy")) {
@@ -156,7 +157,7 @@ class ContinuousTroubleTest {
   /** By rule X5: the pass in progress is repeated in a new session. */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  @Slow(turn = 2)
+  @Extra
   void aLogThatOverflowsDuringAFullBackupMakesItBeginAgain() throws Exception {
     leaveRoom(archive, PLENTY_MEBIBYTES);
     try (ContinuousVolume volume = add("overflow", "--log-size", "40M")) {

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * write (rules P1, P6 and P8).
  */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 5)
+@Extra
 class DoctorProofTest {
   private static final int IMAGES = 2;
   private static final Duration REST = Duration.ofMillis(20);

@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
 import io.backstay.harness.Answer;
-import io.backstay.twin.DailySample;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.wire.Cbor;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,12 +21,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** A rehearsed failure is detected and repaired, and nothing is lost (rules P9, P10 and P17). */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 6)
+@Extra
 class DrillTest {
-  private static final int EACH_DAY = 1;
-
   static Stream<String> kinds() {
-    return DailySample.of(
+    return Sample.of(
         List.of(
             "archive-lost",
             "proxy-lost",
@@ -33,11 +32,12 @@ class DrillTest {
             "temporal-lost",
             "metadata-lost",
             "volume-lost"),
-        EACH_DAY)
+        0)
         .stream();
   }
 
-  @ParameterizedTest
+  @Sampled
+  @ParameterizedTest(allowZeroInvocations = true)
   @MethodSource("kinds")
   void everyByteIsThereAfterwards(String kind, @TempDir Path directory) throws Exception {
     Assumptions.assumeTrue(System.getenv("BACKSTAY_TEMPORAL") != null, "a Temporal server");

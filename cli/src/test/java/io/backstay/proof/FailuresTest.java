@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.parallel.ResourceAccessMode.READ_WRITE;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -94,7 +95,7 @@ class FailuresTest {
     Volumes.assertRestores(group, volume.name, volume.source);
   }
 
-  @Slow(turn = 1)
+  @Extra
   @Test
   void twoStartsWithTheSameInputAreOneRunAndAnotherInputIsRefusedRuleK2() throws Exception {
     Volume volume = add();
@@ -114,7 +115,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 2)
+  @Extra
   @Test
   void aTerminatedRunIsSupersededAndWhatIsDurableIsAdoptedRuleK2() throws Exception {
     Volume volume = add();
@@ -133,7 +134,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 5)
+  @Extra
   @Test
   void aRunThatIsResetGoesOnWithItsOperationRuleK3() throws Exception {
     Volume volume = add();
@@ -167,7 +168,7 @@ class FailuresTest {
   }
 
   /** Twenty seconds in CI, two minutes with {@code --long}. */
-  @Slow(turn = 2)
+  @Extra
   @Test
   @ResourceLock(value = TEMPORAL, mode = READ_WRITE)
   void theTransferGoesOnWhileTemporalIsAwayRuleK3() throws Exception {
@@ -191,7 +192,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 6)
+  @Extra
   @Test
   void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsWhatIsDurableRuleK3()
       throws Exception {
@@ -214,7 +215,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Slow(turn = 1)
+  @Extra
   @Test
   void aCancelledRestoreLeavesBothServersSteadyAndHoldsNothingRuleX10() throws Exception {
     Volume volume = add();
@@ -246,7 +247,7 @@ class FailuresTest {
     group.succeed("point", "delete", volume.name, "--gid", gid, "--yes");
   }
 
-  @Slow(turn = 0)
+  @Extra
   @Test
   void aSourceThatIsWrittenDuringTheBackupMakesNoPointRuleL10() throws Exception {
     Volume volume = add();

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * The servers of today work on with a group of each release (rule N12): every point has the bytes
  * that were written then, {@code doctor} finds nothing, and the next backup succeeds.
  */
-@Slow(turn = 4)
+@Extra
 class FormerReleasesTest {
   private static final String PACKED = ".tar.xz";
   private static final Path ROOT =

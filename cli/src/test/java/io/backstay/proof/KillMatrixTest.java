@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.DailySample;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,17 +26,15 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Invariant 9: if any process is killed at any step of an operation, this costs only time. Each
  * process gets SIGKILL at certain percentages of a full backup and of a restore, and the supervisor
- * starts it again. CI runs a daily changing sample of these cases, {@code --long} all. The table is
- * printed at the end.
+ * starts it again. Each share runs some of these cases. The table is printed at the end.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves one after the other
-@Slow
+@Extra
 class KillMatrixTest {
   private static final int MEBIBYTES = 64;
   private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
   private static final String RATE = "12MiB/s";
-  private static final int EACH_DAY = 2;
   private static final List<String> PARTIES = List.of("s0", "a0", "c0", "w0", "temporal");
 
   /**
@@ -72,9 +71,10 @@ class KillMatrixTest {
     for (String operation : List.of("backup", "restore"))
       for (String party : PARTIES)
         for (int percent : FRACTIONS) kills.add(Arguments.of(operation, party, percent));
-    return DailySample.of(kills, EACH_DAY).stream();
+    return Sample.of(kills, 0).stream();
   }
 
+  @Sampled
   @Execution(ExecutionMode.SAME_THREAD)
   @ParameterizedTest(name = "{0}: {1} is killed at {2} percent")
   @MethodSource("kills")

@@ -7,7 +7,8 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.harness.WrittenVolume;
 import io.backstay.model.RefusalCode;
 import io.backstay.seam.Time;
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -42,7 +43,8 @@ class KilledCopiesTest {
   private static final int MEBIBYTES = 24;
   private static final int CHANGED_MEBIBYTES = 12;
   private static final String RATE = "6MiB/s";
-  private static final int EACH_DAY = 1;
+  private static final List<List<Object>> IN_FIXED_SET =
+      List.of(List.of("hash", "a0", 30), List.of("replicate", "a1", 30));
   private static final int LOOKS_MAX = 100;
   private static final List<String> PARTIES = List.of("s0", "a0", "a1", "p0", "w0", "temporal");
 
@@ -73,7 +75,7 @@ class KilledCopiesTest {
         for (String operation : List.of("hash", "replicate"))
           kills.add(Arguments.of(operation, party, percent));
     }
-    return DailySample.of(kills, EACH_DAY).stream();
+    return Sample.of(kills, 0, kill -> IN_FIXED_SET.contains(List.of(kill.get()))).stream();
   }
 
   /** Writes new bytes to this number of MiB. */
@@ -89,6 +91,7 @@ class KilledCopiesTest {
     points.put(gid, Time.system().now());
   }
 
+  @Sampled
   @Execution(ExecutionMode.SAME_THREAD)
   @ParameterizedTest(name = "{0}: {1} is killed at {2} percent")
   @MethodSource("kills")

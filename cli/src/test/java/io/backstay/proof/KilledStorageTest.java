@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,7 +67,7 @@ class KilledStorageTest {
     return group.succeed("volume", "show", volume).path("volume");
   }
 
-  @Slow(turn = 4)
+  @Extra
   @Test
   void aClientThatWritesSurvivesAllKills() throws Exception {
     Path own = Files.createDirectory(directory.resolve("writes"));
@@ -83,7 +84,7 @@ class KilledStorageTest {
     }
   }
 
-  @Slow(turn = 5)
+  @Extra
   @Test
   void everyWriteThatWasAcknowledgedIsReadBack() throws Exception {
     Path own = Files.createDirectory(directory.resolve("fio"));
@@ -117,7 +118,7 @@ class KilledStorageTest {
         .start();
   }
 
-  @Slow(turn = 0)
+  @Extra
   @Test
   void aDatabaseSeesNothingButPauses() throws Exception {
     need("setpriv", "losetup", "/usr/lib/postgresql/*/bin/pgbench");

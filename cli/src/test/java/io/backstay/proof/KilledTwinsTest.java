@@ -4,8 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Time;
-import io.backstay.twin.DailySample;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -21,10 +20,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * middle (rule R8). Both storages and the restored volume have every byte.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Slow(turn = 2)
+@Extra
 class KilledTwinsTest {
-  private static final int EACH_DAY = 2;
-
   @AutoClose private LiveGroup group;
   @AutoClose private ContinuousVolume volume;
 
@@ -38,7 +35,7 @@ class KilledTwinsTest {
   }
 
   static Stream<String> parties() {
-    return DailySample.of(List.of("s0", "s1", "a0", "p0", "w0", "temporal"), EACH_DAY).stream();
+    return Stream.of("s0", "s1", "a0", "p0", "w0", "temporal");
   }
 
   @ParameterizedTest(name = "{0} is killed while the target changes")

@@ -2,14 +2,14 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The Debian package, on a host without Java. */
-@Slow(turn = 2)
+@Extra
 class PackageTest {
   @TempDir private Path scratch;
 

@@ -9,6 +9,7 @@ import io.backstay.nbd.RawClient;
 import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.proof.ContinuousVolume.Restored;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -71,7 +72,7 @@ class PointsProofTest {
   }
 
   /** Rule M4. */
-  @Slow(turn = 1)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anyMomentIsRestoredByItsTimeAndANamedOneByItsLabel() throws Exception {
@@ -115,7 +116,7 @@ class PointsProofTest {
   }
 
   /** Rule P13. */
-  @Slow(turn = 2)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveIsComparedWithTheSourceWhileAClientWrites() throws Exception {
@@ -133,7 +134,6 @@ class PointsProofTest {
    * Rules X8, X9 and X10: while a point is read, an apply rewrites the base before it, and a merge
    * combines the diffs after it.
    */
-  @Slow(turn = 3)
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anExportIsThereAtOnceAndStaysWhatItIsWhileItsChainIsFolded() throws Exception {
@@ -168,7 +168,7 @@ class PointsProofTest {
     assertThat(answer.exit()).as("%s", answer).isZero();
   }
 
-  @Slow(turn = 3)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aWritableExportHasItsOwnBytesAlsoAfterItsArchiveDiedAndLeavesThePointAsItIs()
@@ -210,7 +210,7 @@ class PointsProofTest {
   /**
    * Rules X9, P19: a damaged byte is reported and never returned, and the other archive heals it.
    */
-  @Slow(turn = 2)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aRottenDiffIsRefusedAndNamedAndTheOtherArchiveRestores() throws Exception {
@@ -254,7 +254,7 @@ class PointsProofTest {
   }
 
   /** Rule X3: a foreign file never counts as a diff, and is never deleted. */
-  @Slow(turn = 2)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void whatDoesNotBelongAmongTheDiffsIsLeftAloneAndNamed() throws Exception {
@@ -282,7 +282,7 @@ class PointsProofTest {
   }
 
   /** Rule X4 with an independent client: the backup has the state of the volume at its end. */
-  @Slow(turn = 3)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeIsBackedUpWhileFioWritesToIt() throws Exception {

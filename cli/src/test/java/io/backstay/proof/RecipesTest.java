@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
 import io.backstay.group.Launch;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs the commands of docs/recipes.md in a shell with its own /srv and /mnt. Copies of files
  * replace LVM.
  */
-@Slow(turn = 2)
+@Extra
 class RecipesTest {
   private static final Pattern BLOCK =
       Pattern.compile("^( *)```sh\\n(.*?)^ *```$", Pattern.MULTILINE | Pattern.DOTALL);

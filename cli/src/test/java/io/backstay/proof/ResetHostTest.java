@@ -2,14 +2,14 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The first host is reset to a snapshot, with its catalog and all copies of it there (rule N1). */
-@Slow(turn = 1)
+@Extra
 class ResetHostTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
   private static final String RESET =

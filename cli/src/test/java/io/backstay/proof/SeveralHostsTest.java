@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group on two hosts, from the first command to the loss of the first host. */
-@Slow(turn = 4)
+@Slow
 class SeveralHostsTest {
   @TempDir private Path scratch;
 

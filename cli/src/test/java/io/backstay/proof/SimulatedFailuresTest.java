@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.terminal.Schema;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Failures that somebody simulates in a running group, and that end by themselves (rule P18). */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
-@Slow(turn = 6)
+@Extra
 class SimulatedFailuresTest {
   private static final int IMAGES = 2;
   private static final Duration REST = Duration.ofMillis(20);

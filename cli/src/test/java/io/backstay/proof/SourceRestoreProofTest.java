@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Time;
 import io.backstay.terminal.Schema;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * P12). Every file is restored, and the backup continues.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Slow(turn = 1)
+@Extra
 class SourceRestoreProofTest {
   private static final int MEBIBYTES = 128;
   private static final int FILES = 60;

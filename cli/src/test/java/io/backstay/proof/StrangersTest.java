@@ -9,6 +9,7 @@ import io.backstay.group.GroupOptions;
 import io.backstay.group.Layout;
 import io.backstay.group.Setup;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -69,7 +70,7 @@ class StrangersTest {
     return other;
   }
 
-  @Slow(turn = 3)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveOfAnotherGroupGetsNothingRuleK1() throws Exception {
@@ -77,7 +78,7 @@ class StrangersTest {
     assertRefused("vol0", config, "certificate");
   }
 
-  @Slow(turn = 0)
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aServerWithTheCertificateOfAnotherIsNotTheArchiveRuleK5() throws Exception {

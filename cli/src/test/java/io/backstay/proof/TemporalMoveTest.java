@@ -7,7 +7,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.seam.Time;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group moves to a Temporal server that it does not run itself (rule N10). */
-@Slow(turn = 1)
+@Extra
 class TemporalMoveTest {
   private static final int MEBIBYTES = 64;
   private static final String NAME = "temporal.example.com";

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real group recovers a real dqlite cluster (rule P22). */
-@Slow(turn = 6)
+@Extra
 class InPlaceRecoveryTest {
   @TempDir Path directory;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
 import io.backstay.harness.Answer;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,10 +22,18 @@ import org.junit.jupiter.api.io.TempDir;
  * Real dqlite clusters are broken and recovered. After each recovery, the program of the cluster
  * starts, and has every row that was acknowledged (rule P21).
  */
-@Slow(turn = 3)
+@Slow
 class RecoveredClusterTest {
   @TempDir Path directory;
 
+  @Test
+  void aClusterThatLostItsMajorityComesBack() throws Exception {
+    try (DqliteCluster cluster = new DqliteCluster(directory, 3)) {
+      breakAndRecover(cluster, Breakage.DISKS_LOST);
+    }
+  }
+
+  @Extra
   @Test
   void aClusterSurvivesOneFailureAfterTheOther() throws Exception {
     List<Breakage> breakages =
@@ -67,6 +76,7 @@ class RecoveredClusterTest {
   }
 
   /** An old member starts first and asks the new ones for their votes. */
+  @Extra
   @Test
   void anOldMemberThatReturnsChangesNothing() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 3)) {
@@ -96,6 +106,7 @@ class RecoveredClusterTest {
   }
 
   /** Together, they are the majority of the old cluster, and continue it. */
+  @Extra
   @Test
   void whatWasWrittenSinceIsFoundAfterTwoOldMembersReturned() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 3)) {

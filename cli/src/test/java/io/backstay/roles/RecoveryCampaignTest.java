@@ -10,7 +10,8 @@ import io.backstay.recovery.Copy;
 import io.backstay.recovery.Copy.Kind;
 import io.backstay.recovery.Examination;
 import io.backstay.recovery.Ways;
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -36,7 +37,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 40, unit = TimeUnit.MINUTES)
 class RecoveryCampaignTest {
   private static final int ALL = 1000;
-  private static final int EACH_DAY = 10;
+  private static final int IN_FIXED_SET = 10;
   private static final int FAILURES_MAX = 3;
   private static final int AT_ONCE = 4;
   private static final Duration RUN_MAX = Duration.ofSeconds(60);
@@ -75,13 +76,14 @@ class RecoveryCampaignTest {
     return chosen;
   }
 
+  @Sampled
   @Test
   void eachFailureIsFoundAndNothingIsLostWithoutNeed() throws Exception {
     FailingGroup base = FailingGroup.make();
     List<String> wrong = new CopyOnWriteArrayList<>();
     // Most of the time is spent waiting.
     try (ExecutorService runs = Executors.newFixedThreadPool(AT_ONCE)) {
-      DailySample.ofSeeds(0, ALL, EACH_DAY)
+      Sample.ofSeeds(0, IN_FIXED_SET, ALL)
           .forEach(seed ->
               runs.submit(() -> {
                 List<Made> made = choose(new Random(seed));

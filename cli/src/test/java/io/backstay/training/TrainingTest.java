@@ -3,6 +3,7 @@ package io.backstay.training;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.Backstay;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,7 +22,7 @@ class TrainingTest {
 
   @TempDir Path temporary;
 
-  @Slow(turn = 5)
+  @Extra
   @Test
   void theTrainingOfServersMovesBytesThroughAllOfThem() throws IOException, InterruptedException {
     Path output = temporary.resolve("output");

@@ -9,7 +9,7 @@ import io.backstay.seam.BlockDevice;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.FrozenDisk.Consistency;
 import io.backstay.seam.Time;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * While that is frozen, the guest writes nothing.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Slow(turn = 3)
+@Extra
 class GuestAgentTest {
   private static final int MIB = 1 << 20;
   private static final int LOOKS_MAX = 1200;

@@ -18,7 +18,7 @@ import io.backstay.seam.FrozenDisk.Consistency;
 import io.backstay.seam.Time;
 import io.backstay.supervisor.ProcessIdentity;
 import io.backstay.supervisor.ProcessTable;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import io.backstay.vm.Definition.NewDisk;
 import io.backstay.vm.Libvirt.QemuCommand;
 import java.io.IOException;
@@ -44,7 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Rules V1, V5 and V6, with a real virtual machine that writes all the time. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Slow
+@Extra
 class RunningDisksTest {
   private TestMachine machine;
   private VmDevices devices;

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A group backs up a virtual machine that writes all the time, and restores it (rules V1, V2, V3,
  * V5, V8 and V9).
  */
-@Slow(turn = 4)
+@Slow
 class RunningMachineTest {
   @TempDir private Path directory;
 

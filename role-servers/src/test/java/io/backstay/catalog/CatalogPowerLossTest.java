@@ -4,9 +4,9 @@ import static io.backstay.catalog.Catalogs.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Reservation;
+import io.backstay.twin.Extra;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Rules K1 and K2 after crashes: changes with a reply stay. A change without a reply exists
  * completely or not at all. An epoch that one run got is never given to another one.
  */
-@Slow(turn = 1)
+@Extra
 class CatalogPowerLossTest {
   private static final boolean LONG = Boolean.getBoolean("backstay.long");
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.IndexRecord;
@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Damaged files are refused, or have the same content as before. They never give other data and
  * never cause an endless loop.
  */
-@Slow(turn = 6)
+@Extra
 class HostileWdiffTest {
   private static final int SEEDS = 1500;
   private static final int IMAGE_BYTES = 65536;

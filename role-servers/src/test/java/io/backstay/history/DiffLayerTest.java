@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,7 +19,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 /** Rule X8: a chain of diffs read as one. */
-@Slow(turn = 1)
+@Extra
 class DiffLayerTest {
   private static final int MIB = 1 << 20;
   private static final int SECTORS = 10_001;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.seam.Time;
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * the log, and harm nothing else.
  */
 @Timeout(600)
-@Slow(turn = 6)
+@Extra
 class FuzzTest {
   private static final int CONNECTIONS = Boolean.getBoolean("backstay.long") ? 4_000 : 300;
   private static final int GOOD_FRAMES_MAX = 14;

@@ -7,8 +7,8 @@ import io.backstay.history.WrittenHistory;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
+import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
  * an apply or a merge, all listed points still have the data of their moment.
  */
 @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Slow(turn = 4)
+@Extra
 class HistoryCrashTest {
   private static final boolean LONG = Boolean.getBoolean("backstay.long");
   private static final int SECTORS = 2100;

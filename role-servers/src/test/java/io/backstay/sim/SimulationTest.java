@@ -2,26 +2,28 @@ package io.backstay.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
  * Random simulations: invariants 3 and 5 to 10 of the design, and rules K2, K3, K4, K6, L3, L10,
- * X8, X9, X10. Some seeds run each day, and all of them with {@code --long}.
+ * X8, X9, X10. All seeds run only with {@code --long}.
  */
 @Slow
 class SimulationTest {
-  private static final int EACH_DAY = 60;
+  private static final int IN_FIXED_SET = 60;
   private static final int SEEDS = 5000;
 
   /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
   private static final long FIRST = 1_000_000;
 
+  @Sampled
   @Test
   void whateverGoesWrongEveryByteComesBackAndEverythingComesToAnEnd() {
-    DailySample.ofSeeds(FIRST, SEEDS, EACH_DAY).forEach(SimulationTest::live);
+    Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(SimulationTest::live);
   }
 
   @Test

@@ -6,7 +6,8 @@ import io.backstay.activity.MemoryServers.Interruption;
 import io.backstay.model.Exclusion;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.Restore;
@@ -32,7 +33,7 @@ import org.junit.jupiter.api.Test;
  */
 @Slow
 class InterruptionTest {
-  private static final int EACH_DAY = 30;
+  private static final int IN_FIXED_SET = 30;
   private static final int AT_ONCE = 40;
   private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
 
@@ -145,10 +146,7 @@ class InterruptionTest {
     void of(Attempt attempt, int call, Moment moment) throws Exception;
   }
 
-  /**
-   * Tries calls and moments of each scenario in parallel, because they mostly wait. Each day it
-   * chooses others.
-   */
+  /** Tries calls and moments of each scenario in parallel, because they mostly wait. */
   private void tryEverywhere(List<Scenario> scenarios, String how, Trial trial) throws Exception {
     List<Callable<Void>> trials = new ArrayList<>();
     for (Scenario scenario : scenarios) {
@@ -161,7 +159,7 @@ class InterruptionTest {
       }
     }
     List<Throwable> failures = new ArrayList<>();
-    for (List<Callable<Void>> some : portions(DailySample.of(trials, EACH_DAY))) {
+    for (List<Callable<Void>> some : portions(Sample.of(trials, IN_FIXED_SET))) {
       try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
         for (Future<Void> done : threads.invokeAll(some)) {
           if (done.state() == Future.State.FAILED) failures.add(done.exceptionNow());
@@ -189,6 +187,7 @@ class InterruptionTest {
   }
 
   /** Rule K3: the next worker attaches to running operations; nothing is done twice. */
+  @Sampled
   @Test
   void theDeathOfTheWorkerAtAnyStepChangesNothing() throws Exception {
     tryEverywhere(
@@ -217,6 +216,7 @@ class InterruptionTest {
   }
 
   /** Rule K4: a call or its reply is lost. */
+  @Sampled
   @Test
   void aLostCallOrReplyAtAnyStepChangesNothing() throws Exception {
     tryEverywhere(
@@ -239,6 +239,7 @@ class InterruptionTest {
    * Rule K3: after a cancellation at any step, the servers are consistent, and the next start
    * completes the work.
    */
+  @Sampled
   @Test
   void aCancelAtAnyStepLeavesASteadyGroup() throws Exception {
     Queue<Outcome> outcomes = new ConcurrentLinkedQueue<>();
@@ -271,6 +272,7 @@ class InterruptionTest {
   }
 
   /** Rule K2: the next start supersedes what a terminated run left. */
+  @Sampled
   @Test
   void aTerminationAtAnyStepIsMendedByTheNextStart() throws Exception {
     List<Scenario> reserving =

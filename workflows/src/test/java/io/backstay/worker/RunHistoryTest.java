@@ -1,7 +1,8 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.wire.Cbor;
 import io.temporal.common.WorkflowExecutionHistory;
 import io.temporal.testing.TestWorkflowEnvironment;
@@ -29,7 +30,7 @@ class RunHistoryTest {
           .resolve("workflows/src/test/resources/histories");
 
   private static final String RELEASE = System.getProperty("backstay.record", "");
-  private static final int EACH_DAY = 10;
+  private static final int IN_FIXED_SET = 10;
 
   private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
   private static final Worker WORKER = worker();
@@ -72,9 +73,10 @@ class RunHistoryTest {
                             || !Scenario.WITH_CHILDREN.contains(its))
                     .map(its -> Arguments.of(one, its)))
             .toList();
-    return RELEASE.isEmpty() ? DailySample.of(all, EACH_DAY) : all;
+    return RELEASE.isEmpty() ? Sample.of(all, IN_FIXED_SET) : all;
   }
 
+  @Sampled
   @ParameterizedTest
   @MethodSource("runs")
   void aRunReplays(RecordedCase recorded, Scenario scenario) throws Exception {

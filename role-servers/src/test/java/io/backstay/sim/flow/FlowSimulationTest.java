@@ -2,7 +2,8 @@ package io.backstay.sim.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -10,12 +11,11 @@ import org.junit.jupiter.api.Test;
 /**
  * Random simulations of groups with continuous backup: invariants 1 to 6, 8 and 9 of the design, by
  * rule M1, rule M2, rule M3, rule X1, rule X2, rule X3, rule X4, rule X8, rule X9, rule X10, rule
- * H1, rule R1, rule R2, rule T1 and rule T2. Some seeds run each day, and all of them with {@code
- * --long}.
+ * H1, rule R1, rule R2, rule T1 and rule T2. All seeds run only with {@code --long}.
  */
 @Slow
 class FlowSimulationTest {
-  private static final int EACH_DAY = 40;
+  private static final int IN_FIXED_SET = 40;
 
   private static final int SEEDS = 3_000;
 
@@ -26,9 +26,10 @@ class FlowSimulationTest {
     return Boolean.getBoolean("backstay.long") ? Length.LONG : Length.SHORT;
   }
 
+  @Sampled
   @Test
   void whateverGoesWrongEveryMomentComesBackAsItWas() {
-    DailySample.ofSeeds(FIRST, SEEDS, EACH_DAY).forEach(FlowSimulationTest::live);
+    Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(FlowSimulationTest::live);
   }
 
   @Test

@@ -2,27 +2,29 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.DailySample;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
  * Random simulations of one logged volume: invariants 1, 2 and 6 of the design, by rule L1, rule
- * L2, rule L3, rule L4, rule L5, rule L6, rule L7, rule L9, rule M1, rule M2 and rule M4. Some
- * seeds run each day, and all of them with {@code --long}.
+ * L2, rule L3, rule L4, rule L5, rule L6, rule L7, rule L9, rule M1, rule M2 and rule M4. All seeds
+ * run only with {@code --long}.
  */
 @Slow
 class LogSimulationTest {
-  private static final int EACH_DAY = 500;
+  private static final int IN_FIXED_SET = 500;
   private static final int SEEDS = 100_000;
 
   /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
   private static final long FIRST = 1_000_000;
 
+  @Sampled
   @Test
   void whateverEndsAProcessNothingThatWasPromisedIsLost() {
-    DailySample.ofSeeds(FIRST, SEEDS, EACH_DAY).forEach(LogSimulationTest::live);
+    Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(LogSimulationTest::live);
   }
 
   @Test
