@@ -50,7 +50,7 @@ public final class ApplyCommand extends VolumeCommand {
           shell,
           group,
           connection,
-          RemovalPreview.by(work, volume, servers, points.archive()),
+          options.preview(work, volume, servers, points.archive()),
           // Names the point by its gid, so that exactly the confirmed points are removed.
           new RemovalOptions.Order(
               "all before gid %d".formatted(gid),

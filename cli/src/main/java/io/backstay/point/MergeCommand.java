@@ -47,7 +47,7 @@ public final class MergeCommand extends VolumeCommand {
           shell,
           group,
           connection,
-          RemovalPreview.by(work, volume, servers, at),
+          options.preview(work, volume, servers, at),
           new RemovalOptions.Order(
               "between gid %d and gid %d".formatted(fromGid, toGid), input, MergeCommand::text));
     }

@@ -6,7 +6,12 @@ import io.backstay.command.GroupConnection;
 import io.backstay.command.RunStarter;
 import io.backstay.command.Shell;
 import io.backstay.group.GroupFile;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Work;
+import io.backstay.wire.Command.PlanRemoval;
+import io.backstay.wire.Servers;
 import io.backstay.workflow.RunInput;
+import java.io.IOException;
 import java.util.function.Function;
 import picocli.CommandLine.Option;
 
@@ -26,6 +31,9 @@ final class RemovalOptions {
       description = "Show which points would be destroyed. Changes nothing.")
   private boolean dryRun;
 
+  @Option(names = "--list-from", paramLabel = "G", description = RemovalPreview.LIST_FROM)
+  private long listFrom;
+
   @Option(names = "--yes", description = "Do not ask for confirmation.")
   private boolean yes;
 
@@ -38,6 +46,11 @@ final class RemovalOptions {
    * @param which description of the points for the question, such as "all before gid 7"
    */
   record Order(String which, RunInput input, Function<ObjectNode, String> text) {}
+
+  RemovalPreview preview(Work work, String volume, Servers servers, String at)
+      throws RefusedException, IOException, InterruptedException {
+    return RemovalPreview.ask(servers, volume, at, new PlanRemoval(volume, work, listFrom));
+  }
 
   int run(
       Shell shell, GroupFile group, GroupConnection connection, RemovalPreview removal, Order order)
@@ -53,7 +66,10 @@ final class RemovalOptions {
               removal.volume(),
               "%d points of %s at %s, %s"
                   .formatted(
-                      removal.removed().size(), removal.volume(), removal.archive(), order.which));
+                      removal.summary().removed(),
+                      removal.volume(),
+                      removal.archive(),
+                      order.which));
     return new RunStarter(shell, connection, group)
         .run(order.input, RunStarter.Stay.of(detach), order.text);
   }

@@ -9,14 +9,9 @@ import io.backstay.command.VolumeCommand;
 import io.backstay.command.VolumeRecords;
 import io.backstay.group.GroupFile;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
-import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.SharedRetention;
 import io.backstay.terminal.DailyTime;
-import io.backstay.terminal.Quantity;
 import io.backstay.terminal.ResultText;
-import io.backstay.terminal.Table;
 import io.backstay.wire.Command.PlanRetention;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
@@ -24,9 +19,7 @@ import io.backstay.workflow.Grants;
 import io.backstay.workflow.Retain;
 import io.backstay.workflow.SetRetention;
 import io.backstay.workflow.Span;
-import java.io.IOException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -39,13 +32,16 @@ import picocli.CommandLine.Parameters;
     name = "retain",
     description =
         "Remove the points of a volume that its retention policy does not keep. With "
-            + "--dry-run, list each point and the reason why it stays or goes, and change "
+            + "--dry-run, list the points that would go and why the others stay, and change "
             + "nothing.",
     footer = {
       "  backstay retain set vol0 --keep-last 10 --keep-daily 14 --keep-monthly 12",
       "  backstay retain vol0 --dry-run"
     })
 public final class RetainCommand implements Callable<Integer> {
+  private static final String NOTHING =
+      "nothing to remove: the volume has no policy or no points at this archive; backstay retain set --help shows examples";
+
   private final Shell shell;
 
   @Parameters(paramLabel = "NAME", arity = "0..1", description = "Name of the volume.")
@@ -61,6 +57,9 @@ public final class RetainCommand implements Callable<Integer> {
       names = "--dry-run",
       description = "Show which points would be removed, and why the others stay. Changes nothing.")
   private boolean dryRun;
+
+  @Option(names = "--list-from", paramLabel = "G", description = RemovalPreview.LIST_FROM)
+  private long listFrom;
 
   private RetainCommand(Shell shell) {
     this.shell = shell;
@@ -87,39 +86,15 @@ public final class RetainCommand implements Callable<Integer> {
                 new Retain.Input(volume, archive, shared.orElse(null)),
                 RunStarter.Stay.FOLLOW,
                 RetainCommand::text);
-      List<RemovalDecision> own = fates(servers, at, Optional.empty());
-      List<RemovalDecision> fates =
-          own.isEmpty() && shared.isPresent()
-              ? fates(servers, at, Grants.decode(shared.get()).map(SharedRetentions::read))
-              : own;
-      shell.output().object(RemovalPreview.of(volume, at, fates), () -> table(fates));
+      Optional<RetentionPolicy> policy =
+          shared.flatMap(Grants::decode).map(signed -> SharedRetentions.read(signed).policy());
+      PlanRetention plan = new PlanRetention(volume, Optional.empty(), policy, listFrom);
+      RemovalPreview preview = RemovalPreview.ask(servers, volume, at, plan);
+      shell
+          .output()
+          .object(preview, () -> preview.summary().hasNoPoints() ? NOTHING : preview.table());
       return 0;
     }
-  }
-
-  /**
-   * @param shared the policy for a volume that has none of its own
-   */
-  private List<RemovalDecision> fates(Servers servers, String at, Optional<SharedRetention> shared)
-      throws RefusedException, IOException, InterruptedException {
-    Optional<RetentionPolicy> policy = shared.map(SharedRetention::policy);
-    return RemovalPreview.fates(servers, at, from -> new PlanRetention(volume, policy, from));
-  }
-
-  private static String table(List<RemovalDecision> fates) {
-    if (fates.isEmpty())
-      return "all points stay: there is no policy; backstay retain set --help shows examples";
-    Table table = new Table("gid", "time", "label", "stays", "why");
-    for (RemovalDecision fate : fates)
-      table.row(
-          fate.gid(),
-          Quantity.time(fate.time()),
-          fate.label().orElse(null),
-          fate.stays() ? "yes" : "no",
-          fate.stays()
-              ? Quantity.times(String.join(", ", fate.reasons()))
-              : "the policy does not keep it");
-    return table.toString();
   }
 
   public static String text(ObjectNode result) {

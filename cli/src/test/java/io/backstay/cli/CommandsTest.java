@@ -291,8 +291,8 @@ class CommandsTest {
         group
             .backstay("apply", "vol0", "--dry-run", "--gid", Long.toString(newest))
             .fitting("removal");
-    assertThat(removal.path("removed")).hasSize(1);
-    assertThat(removal.path("kept").path(0).path("gid").asLong()).isEqualTo(newest);
+    assertThat(removal.path("removed").asLong()).isEqualTo(1);
+    assertThat(removal.at("/rows/1/first/gid").asLong()).isEqualTo(newest);
     long older = newest - 1;
     LiveGroup.Ran refused =
         group.backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(newest));
@@ -346,7 +346,7 @@ class CommandsTest {
     group.backstay("schedule", "trigger", "disks").fitting("schedule-change");
     LiveGroup.await("its first backup is a full one", () -> points("disk1") == 1);
     JsonNode planned = group.backstay("retain", "disk1", "--dry-run").fitting("removal");
-    assertThat(planned.path("kept")).hasSize(1);
+    assertThat(planned.path("kept").asLong()).isEqualTo(1);
     group.backstay("retain", "disk1").fitting("retain");
 
     group.backstay("policy", "remove", "disks").fitting("schedule-change");

@@ -8,7 +8,7 @@ import io.backstay.command.ServedLog;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RemovalDecision;
-import io.backstay.model.Work;
+import io.backstay.model.RemovalSummary;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Schema;
@@ -64,17 +64,27 @@ class DryRunTest {
     return "gid %d (%s)".formatted(gid, Quantity.time(T0.plusSeconds(gid)));
   }
 
+  private static RemovalPreview preview(List<RemovalDecision> fates) {
+    return new RemovalPreview("log0", "a0", RemovalSummary.of(fates, 0));
+  }
+
+  @Test
+  void aLongListOfARetentionSaysWhereItContinues() {
+    List<RemovalDecision> many =
+        LongStream.range(0, 3000)
+            .mapToObj(gid -> gid % 3 == 0 ? fate(gid, "recent") : fate(gid))
+            .toList();
+    assertThat(preview(many).table().lines())
+        .hasSize(RemovalSummary.ROWS_MAX + 3)
+        .endsWith(
+            "the list continues with --list-from 750",
+            "log0 at a0: the policy would remove 2000 of 3000 points, from %s to %s"
+                .formatted(told(1), told(2999)));
+  }
+
   @Test
   void aMergeTellsWhichPointsGoAndWhyOthersStay() throws Exception {
-    RemovalPreview removal =
-        RemovalPreview.by(
-            new Work.Merge(1, 9, Optional.empty()),
-            "log0",
-            answering(
-                new Reply.Fates(List.of(fate(2), fate(3, "held")), true),
-                new Reply.Fates(List.of(fate(5)), false)),
-            "a0");
-    assertThat(asked.get(1)).as("the next page").startsWith("a0 ").endsWith("fromGid=4]");
+    RemovalPreview removal = preview(List.of(fate(2), fate(3, "held"), fate(5)));
     assertThat(removal.text().lines())
         .containsExactly(
             "points of log0 at a0:",
@@ -86,8 +96,8 @@ class DryRunTest {
   @Test
   void ofManyPointsThatStayOnlySomeAreTold() {
     List<RemovalDecision> many =
-        LongStream.range(0, 25).mapToObj(gid -> fate(gid, "held")).toList();
-    assertThat(RemovalPreview.of("log0", "a0", many).text().lines())
+        LongStream.range(0, 25).mapToObj(gid -> fate(gid, "reason " + gid)).toList();
+    assertThat(preview(many).text().lines())
         .hasSize(23)
         .contains("  no point will be destroyed")
         .endsWith("  and 5 more stay");

@@ -8,6 +8,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
+import io.backstay.model.RemovalSummary;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -120,9 +121,9 @@ public record RetainWork(
 
   /** Shows the effect of a policy, without any change. */
   public Reply.Fates plan(Command.PlanRetention plan) throws IOException {
-    ArchiveVolume volume = store.get(plan.volume());
-    Optional<RetentionPolicy> policy = plan.policy().or(volume::retention);
-    if (policy.isEmpty()) return new Reply.Fates(List.of(), false);
+    ArchiveVolume volume = asPlanned(plan);
+    Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
+    if (policy.isEmpty()) return new Reply.Fates(RemovalSummary.NONE);
     // For a policy that somebody only thinks about, what it keeps itself.
     List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : former(volume);
     return Reply.Fates.from(
@@ -130,6 +131,13 @@ public record RetainWork(
         fates(volume, policy, former).stream()
             .filter(fate -> !volume.deletedPoints().containsKey(fate.gid()))
             .toList());
+  }
+
+  /** The metadata as it would be with the policies of the plan. It is not stored. */
+  private ArchiveVolume asPlanned(Command.PlanRetention plan) {
+    ArchiveVolume volume = store.get(plan.volume());
+    if (plan.policy().isPresent()) return volume.keeping(plan.policy(), parts.time().now());
+    return plan.shared().map(its -> volume.sharing(its, parts.time().now())).orElse(volume);
   }
 
   private List<FormerPolicy> former(ArchiveVolume volume) {

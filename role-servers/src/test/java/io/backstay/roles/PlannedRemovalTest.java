@@ -60,7 +60,7 @@ class PlannedRemovalTest {
 
   private List<RemovalDecision> plan(Work work) throws Exception {
     Reply reply = group.archive.service.answer(WORKER, new Command.PlanRemoval("vol0", work, 0));
-    return ((Reply.Fates) reply).fates();
+    return group.decisions(reply);
   }
 
   private List<Long> gids() throws Exception {

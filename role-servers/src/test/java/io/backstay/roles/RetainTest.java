@@ -86,10 +86,8 @@ class RetainTest {
   }
 
   private List<RemovalDecision> planned() throws Exception {
-    Reply reply =
-        group.archive.service.answer(
-            TwinGroup.WORKER, new Command.PlanRetention("vol0", Optional.empty(), 0));
-    return ((Reply.Fates) reply).fates();
+    Reply reply = group.archive.service.answer(TwinGroup.WORKER, Command.PlanRetention.of("vol0"));
+    return group.decisions(reply);
   }
 
   /** Rule T1: a lock cannot be ended by a grant, a later policy or a release. */
@@ -194,6 +192,10 @@ class RetainTest {
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     done("long", retaining("*", LAST_HUNDRED));
     group.archive.dieAndStart();
+    Command plan = new Command.PlanRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
+    assertThat(group.decisions(group.archive.service.answer(TwinGroup.WORKER, plan)))
+        .hasSize(5)
+        .allMatch(RemovalDecision::stays);
     done("short", retaining("*", LAST_TWO));
     assertThat(gids()).hasSize(5);
     keepLastTwo();

@@ -13,6 +13,8 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.RemovalDecision;
+import io.backstay.model.RemovalSummary;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
@@ -46,6 +48,7 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -367,6 +370,15 @@ final class TwinGroup implements AfterEachCallback {
       Optional<Signed> grant) {
     return new Work.Restore(
         gid, receiver.isPresent() ? "n0" : "n1", receiver, path, overwrite, 0, grant);
+  }
+
+  /** The decision for each point in the rows of a plan. */
+  List<RemovalDecision> decisions(Reply plan) throws Exception {
+    List<RemovalDecision> decisions = new ArrayList<>();
+    for (RemovalSummary.Row row : ((Reply.Fates) plan).summary().rows())
+      for (Point point : points())
+        if (row.covers(point.gid())) decisions.add(RemovalDecision.of(point, row.reasons()));
+    return decisions;
   }
 
   /** With an operator's grant. */

@@ -299,13 +299,20 @@ public sealed interface Command {
    * Ask which points a policy would keep, and why (rule T4). Changes nothing. Answered by {@link
    * Reply.Fates}.
    *
-   * @param policy policy to try; empty for the archive's present one
-   * @param fromGid points before it are left out
+   * @param policy a policy to try by itself; empty to ask what the next run would do
+   * @param shared the policy that this run would bring for a volume without its own
+   * @param fromGid the rows of the answer begin at this point
    */
-  record PlanRetention(String volume, Optional<RetentionPolicy> policy, long fromGid)
+  record PlanRetention(
+      String volume,
+      Optional<RetentionPolicy> policy,
+      Optional<RetentionPolicy> shared,
+      long fromGid)
       implements Command {
-    /** Maximum number in one answer. */
-    public static final int POINTS_MAX = 2000;
+    /** The first page for the volume's own policy. */
+    public static PlanRetention of(String volume) {
+      return new PlanRetention(volume, Optional.empty(), Optional.empty(), 0);
+    }
   }
 
   /**
@@ -313,7 +320,7 @@ public sealed interface Command {
    * Reply.Fates}, or refused with the same error as the work.
    *
    * @param work the work, without a grant
-   * @param fromGid points before it are left out
+   * @param fromGid the rows of the answer begin at this point
    */
   record PlanRemoval(String volume, Work work, long fromGid) implements Command {}
 

@@ -10,6 +10,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RemovalDecision;
+import io.backstay.model.RemovalSummary;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
@@ -523,13 +524,11 @@ public sealed interface Reply {
   sealed interface Compared extends Reply
       permits LastWritten, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
 
-  /** The fates of points, oldest first; empty without a policy. There may be more. */
-  record Fates(List<RemovalDecision> fates, boolean more) implements Reply {
-    /** As many fates from that gid on as fit into an answer. */
-    public static Fates from(long gid, List<RemovalDecision> all) {
-      List<RemovalDecision> wanted = all.stream().filter(fate -> fate.gid() >= gid).toList();
-      int most = Math.min(Command.PlanRetention.POINTS_MAX, wanted.size());
-      return new Fates(wanted.subList(0, most), wanted.size() > most);
+  /** What a removal would do. It has no points if the volume has no retention policy. */
+  record Fates(RemovalSummary summary) implements Reply {
+    /** See {@link RemovalSummary#of}. */
+    public static Fates from(long gid, Iterable<RemovalDecision> all) {
+      return new Fates(RemovalSummary.of(all, gid));
     }
   }
 }

@@ -4,7 +4,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.RemovalSummary;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.Chaos;
@@ -121,7 +121,7 @@ final class Curators {
 
   private void requireRetained(FlowVolume volume, String archive) throws InterruptedException {
     done(setRetention(volume, archive, anyPolicy()), WorkResult.RetentionSet.class);
-    List<?> fates =
+    RemovalSummary plan =
         done(
             operators.ended(
                 operators.start(
@@ -129,12 +129,13 @@ final class Curators {
                     volume,
                     OperationKind.VERIFY,
                     scripts.planRetention(volume.name(), archive))),
-            List.class);
+            RemovalSummary.class);
+    // Points may have arrived since the plan. They are in none of its rows.
+    List<Long> before = gids(volume, archive);
     Set<Long> staying =
-        fates.stream()
-            .map(RemovalDecision.class::cast)
-            .filter(RemovalDecision::stays)
-            .map(RemovalDecision::gid)
+        plan.rows().stream()
+            .filter(RemovalSummary.Row::stays)
+            .flatMap(row -> before.stream().filter(row::covers))
             .collect(Collectors.toSet());
     StoredRun run = retain(volume, archive);
     // While the clocks differ too much, no point expires (rule T3).
@@ -145,11 +146,11 @@ final class Curators {
     long newest = staying.stream().reduce(0L, Math::max);
     Set<Long> left =
         gids(volume, archive).stream().filter(gid -> gid <= newest).collect(Collectors.toSet());
-    if (!left.equals(staying))
+    if (!left.equals(staying) || (plan.nextGid().isEmpty() && left.size() != plan.kept()))
       throw new Violation(
           "T2",
           "%s has points %s of %s, of %s should stay %s"
-              .formatted(archive, sorted(left), volume.name(), fates, sorted(staying)));
+              .formatted(archive, sorted(left), volume.name(), plan, sorted(staying)));
   }
 
   private static List<Long> sorted(Set<Long> gids) {

@@ -276,8 +276,8 @@ final class FlowScripts {
 
   /** The points that the archive would remove. */
   StoredRun.Script planRetention(String volume, String archive) {
-    Command plan = new Command.PlanRetention(volume, Optional.empty(), 0);
-    return steps -> steps.step("plan", () -> steps.ask(archive, plan, Reply.Fates.class).fates());
+    Command plan = Command.PlanRetention.of(volume);
+    return steps -> steps.step("plan", () -> steps.ask(archive, plan, Reply.Fates.class).summary());
   }
 
   /** All points of the volume at an archive, including dirty ones. */

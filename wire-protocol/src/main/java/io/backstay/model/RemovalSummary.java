@@ -1,0 +1,106 @@
+package io.backstay.model;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a retention run, a merge or an apply would do with the points of a volume. Its size does not
+ * depend on the number of points (rule G1).
+ *
+ * @param kept number of points that stay, on all pages
+ * @param removed number of points that are removed, on all pages
+ * @param firstRemoved the oldest point that is removed, on any page
+ * @param lastRemoved the newest one
+ * @param rows one page, oldest first
+ * @param nextGid the first point of the next page; empty if this is the last page
+ */
+public record RemovalSummary(
+    long kept,
+    long removed,
+    Optional<Mark> firstRemoved,
+    Optional<Mark> lastRemoved,
+    List<Row> rows,
+    Optional<Long> nextGid) {
+  public static final int ROWS_MAX = 500;
+
+  public static final RemovalSummary NONE = of(List.of(), 0);
+
+  /** Identifies a point. */
+  public record Mark(long gid, Instant time) {
+    private static Mark of(RemovalDecision decision) {
+      return new Mark(decision.gid(), decision.time());
+    }
+  }
+
+  /**
+   * Consecutive points with the same decision. A labelled point has a row of its own.
+   *
+   * @param reasons why the points stay; empty if they are removed
+   */
+  public record Row(
+      Mark first, Mark last, long points, Optional<String> label, List<String> reasons) {
+    public Row {
+      reasons = List.copyOf(reasons);
+    }
+
+    public boolean stays() {
+      return !reasons.isEmpty();
+    }
+
+    public boolean covers(long gid) {
+      return first.gid <= gid && gid <= last.gid;
+    }
+
+    private static Row of(RemovalDecision decision) {
+      Mark mark = Mark.of(decision);
+      return new Row(mark, mark, 1, decision.label(), decision.reasons());
+    }
+
+    private boolean continuesWith(RemovalDecision next) {
+      return label.isEmpty() && next.label().isEmpty() && reasons.equals(next.reasons());
+    }
+
+    private Row with(RemovalDecision next) {
+      return new Row(first, Mark.of(next), points + 1, label, reasons);
+    }
+  }
+
+  public RemovalSummary {
+    rows = List.copyOf(rows);
+  }
+
+  /**
+   * Reads the decisions once, and holds no more than one page in memory.
+   *
+   * @param decisions in the order of their gids
+   * @param fromGid the page begins at this point; earlier points are only counted
+   */
+  public static RemovalSummary of(Iterable<RemovalDecision> decisions, long fromGid) {
+    long kept = 0;
+    long removed = 0;
+    Optional<Mark> firstRemoved = Optional.empty();
+    Optional<Mark> lastRemoved = Optional.empty();
+    List<Row> rows = new ArrayList<>();
+    Optional<Long> nextGid = Optional.empty();
+    for (RemovalDecision decision : decisions) {
+      if (decision.stays()) kept++;
+      else {
+        lastRemoved = Optional.of(Mark.of(decision));
+        if (removed++ == 0) firstRemoved = lastRemoved;
+      }
+      if (decision.gid() < fromGid || nextGid.isPresent()) continue;
+      if (!rows.isEmpty() && rows.getLast().continuesWith(decision))
+        rows.add(rows.removeLast().with(decision));
+      else if (rows.size() < ROWS_MAX) rows.add(Row.of(decision));
+      else nextGid = Optional.of(decision.gid());
+    }
+    return new RemovalSummary(kept, removed, firstRemoved, lastRemoved, rows, nextGid);
+  }
+
+  /** Whether there was nothing to decide. */
+  public boolean hasNoPoints() {
+    return kept + removed == 0;
+  }
+}

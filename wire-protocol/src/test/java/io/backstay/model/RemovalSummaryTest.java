@@ -1,0 +1,59 @@
+package io.backstay.model;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.RemovalSummary.Mark;
+import io.backstay.model.RemovalSummary.Row;
+import io.backstay.wire.Cbor;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The preview of a removal does not grow with the number of points (rule G1). */
+class RemovalSummaryTest {
+  /** Can be read only once. */
+  private static Iterable<RemovalDecision> points(long count, LongPredicate stays) {
+    Stream<RemovalDecision> all =
+        LongStream.range(0, count)
+            .mapToObj(gid ->
+                new RemovalDecision(
+                    gid,
+                    Instant.ofEpochSecond(5 * gid),
+                    Optional.empty(),
+                    stays.test(gid) ? List.of("recent") : List.of()));
+    return all::iterator;
+  }
+
+  @Test
+  void aMillionPointsWithFewDecisionsAreFewRows() throws Exception {
+    RemovalSummary summary = RemovalSummary.of(points(1_000_000, g -> g == 0 || g >= 900_000), 0);
+    assertThat(summary.rows()).extracting(Row::points).containsExactly(1L, 899_999L, 100_000L);
+    assertThat(summary.kept()).isEqualTo(100_001);
+    assertThat(summary.firstRemoved().map(Mark::gid)).contains(1L);
+    assertThat(summary.lastRemoved().map(Mark::gid)).contains(899_999L);
+    assertThat(summary.nextGid()).isEmpty();
+    assertThat(Cbor.read(Cbor.write(summary), RemovalSummary.class)).isEqualTo(summary);
+  }
+
+  @Test
+  void pagesCoverEveryPointOnceAndEachHasTheTotals() {
+    List<Row> rows = new ArrayList<>();
+    for (Optional<Long> from = Optional.of(0L); from.isPresent(); ) {
+      RemovalSummary page = RemovalSummary.of(points(3000, gid -> gid % 3 == 0), from.get());
+      assertThat(page.rows()).hasSize(RemovalSummary.ROWS_MAX);
+      assertThat(page.kept()).isEqualTo(1000);
+      assertThat(page.removed()).isEqualTo(2000);
+      rows.addAll(page.rows());
+      from = page.nextGid();
+    }
+    assertThat(
+            rows.stream()
+                .flatMapToLong(r -> LongStream.rangeClosed(r.first().gid(), r.last().gid())))
+        .isEqualTo(LongStream.range(0, 3000).boxed().toList());
+  }
+}
