@@ -55,7 +55,7 @@ record() {
   echo 'a long passphrase' >passphrase
   backstay kit write kit --passphrase-file passphrase
   backstay down --yes
-  tar -cS --exclude='*.lock' --exclude=logs --exclude=run --exclude=reserved-space . | xz -9e >"$packed"
+  tar -cS --exclude='*.lock' --exclude=logs --exclude=run --exclude=reserved-space --exclude=reserved-inodes . | xz -9e >"$packed"
   ls -l "$packed"
 }
 

@@ -11,6 +11,7 @@ import io.backstay.server.CatalogCopy;
 import io.backstay.server.OperatorKeys;
 import io.backstay.server.ServerProcess;
 import io.backstay.server.SignsOfLife;
+import io.backstay.space.InodeReserve;
 import io.backstay.space.SpaceReserve;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -48,6 +49,7 @@ public final class ServerDirectory {
           "nbd",
           CatalogCopy.FILE,
           SpaceReserve.FILE,
+          InodeReserve.DIRECTORY,
           KitCopies.FILE,
           OperatorKeys.FILE,
           ServerProcess.TEMPORAL_MEMBERS,

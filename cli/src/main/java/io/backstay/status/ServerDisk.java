@@ -3,22 +3,27 @@ package io.backstay.status;
 import io.backstay.model.Role;
 import io.backstay.policy.DurationText;
 import io.backstay.policy.Plan;
+import io.backstay.seam.Inodes;
+import io.backstay.space.InodeReserve;
 import io.backstay.space.SpaceReserve;
 import io.backstay.wire.DiskFacts;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 
 /**
  * The free space of the disk with a server's data.
  *
- * @param secondsToFull time until it is full at the rate of the last hours
+ * @param inodes empty if the file system has no fixed number of them
+ * @param secondsToFull time until bytes or inodes run out, at the rate of the last hours
  * @param trouble text with the remedy; present if the disk is nearly full, or soon will be
  */
 public record ServerDisk(
     String server,
     long freeBytes,
     long totalBytes,
+    Optional<Inodes> inodes,
     Optional<Long> secondsToFull,
     Optional<String> trouble) {
   /** With less than a tenth free, a disk is nearly full. */
@@ -32,7 +37,8 @@ public record ServerDisk(
         server,
         facts.freeBytes(),
         facts.totalBytes(),
-        facts.secondsToFull(),
+        facts.inodes(),
+        facts.secondsLeft(),
         state(facts).map(state -> "the disk %s; %s".formatted(state, advice(role))));
   }
 
@@ -60,7 +66,11 @@ public record ServerDisk(
 
   /** Whether the server stores no new data any more. */
   boolean isFull() {
-    return isFull(freeBytes, totalBytes);
+    return isFull(freeBytes, totalBytes) || inodes.filter(ServerDisk::isFull).isPresent();
+  }
+
+  private static boolean isFull(Inodes inodes) {
+    return InodeReserve.usable(inodes) == 0;
   }
 
   private static boolean isFull(long freeBytes, long totalBytes) {
@@ -69,15 +79,27 @@ public record ServerDisk(
 
   private static Optional<String> state(DiskFacts facts) {
     long free = facts.freeBytes();
-    String numbers = "%s of %s free".formatted(Plan.bytes(free), Plan.bytes(facts.totalBytes()));
-    if (isFull(free, facts.totalBytes()))
-      return Optional.of("is full: %s, and the server stores nothing new".formatted(numbers));
-    if (free < facts.totalBytes() / FREE_PART_MIN) return Optional.of("is nearly full: " + numbers);
+    String bytes = "%s of %s free".formatted(Plan.bytes(free), Plan.bytes(facts.totalBytes()));
+    String full = "is full: %s, and the server stores nothing new";
+    Optional<Inodes> inodes = facts.inodes();
+    if (isFull(free, facts.totalBytes())) return Optional.of(full.formatted(bytes));
+    if (inodes.filter(ServerDisk::isFull).isPresent())
+      return Optional.of(full.formatted(text(inodes.get())));
+    if (free < facts.totalBytes() / FREE_PART_MIN) return Optional.of("is nearly full: " + bytes);
+    if (inodes.filter(its -> its.free() < its.total() / FREE_PART_MIN).isPresent())
+      return Optional.of("is nearly full: " + text(inodes.get()));
+    boolean bytesFirst = facts.secondsLeft().equals(facts.secondsToFull());
     return facts
-        .secondsToFull()
+        .secondsLeft()
         .filter(seconds -> seconds < FULL_SOON.toSeconds())
         .map(seconds ->
-            "will be full in %s at this rate: %s".formatted(DurationText.text(seconds), numbers));
+            "will be full in %s at this rate: %s"
+                .formatted(
+                    DurationText.text(seconds), bytesFirst ? bytes : text(inodes.orElseThrow())));
+  }
+
+  private static String text(Inodes inodes) {
+    return String.format(Locale.ROOT, "%,d of %,d inodes free", inodes.free(), inodes.total());
   }
 
   private static String advice(Role role) {

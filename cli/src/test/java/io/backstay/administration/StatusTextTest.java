@@ -233,7 +233,9 @@ class StatusTextTest {
             NO_TEXT,
             Optional.of(300L),
             NO_TEXT,
-            Optional.of(new ServerDisk("a0", 15L << 30, 20L << 30, Optional.empty(), NO_TEXT)),
+            Optional.of(
+                new ServerDisk(
+                    "a0", 15L << 30, 20L << 30, Optional.empty(), Optional.empty(), NO_TEXT)),
             Map.of(),
             Optional.empty(),
             List.of());
@@ -273,7 +275,13 @@ class StatusTextTest {
           OnLogFull.BLOCK);
 
   private static final ServerDisk DISK =
-      new ServerDisk("a0", 3L << 30, 20L << 30, Optional.of(7200L), Optional.of("look at it"));
+      new ServerDisk(
+          "a0",
+          3L << 30,
+          20L << 30,
+          Optional.empty(),
+          Optional.of(7200L),
+          Optional.of("look at it"));
 
   private static String shown(Optional<List<Point>> points, Optional<Integer> count) {
     return VolumeCommands.Show.text(

@@ -16,6 +16,7 @@ import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
+import io.backstay.seam.Inodes;
 import io.backstay.wire.DiskFacts;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -234,6 +235,31 @@ class VolumeViewTest {
             ServerDisk.of("a0", Role.ARCHIVE, new DiskFacts(50L << 30, total, Optional.empty()))
                 .trouble())
         .isEmpty();
+  }
+
+  /** Rule G3. */
+  @Test
+  void aDiskWithFreeSpaceIsReportedWhenItsInodesRunOut() {
+    assertThat(withInodes(500_000, 86_400).trouble()).isEmpty();
+    assertThat(withInodes(500_000, 3600).secondsToFull()).contains(3600L);
+    assertThat(withInodes(500_000, 3600).trouble().orElseThrow())
+        .contains("will be full in", "500,000 of 1,000,000 inodes free");
+    assertThat(withInodes(90_000, 86_400).trouble().orElseThrow())
+        .contains("is nearly full: 90,000 of 1,000,000 inodes free");
+    assertThat(withInodes(90_000, 86_400).isFull()).isFalse();
+    assertThat(withInodes(10_000, 0).isFull()).isTrue();
+  }
+
+  private static ServerDisk withInodes(long free, long secondsLeft) {
+    return ServerDisk.of(
+        "a0",
+        Role.ARCHIVE,
+        new DiskFacts(
+            50L << 30,
+            100L << 30,
+            Optional.of(1_000_000L),
+            Optional.of(new Inodes(free, 1_000_000)),
+            Optional.of(secondsLeft)));
   }
 
   @Test

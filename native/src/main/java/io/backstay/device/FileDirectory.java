@@ -4,9 +4,11 @@ import io.backstay.device.DirectDevice.Access;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Inodes;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -20,6 +22,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A directory of the file system. Only the owner has access to its new files and directories (modes
@@ -93,12 +96,18 @@ public final class FileDirectory implements Directory {
   @Override
   public List<String> list() throws IOException {
     List<String> names = new ArrayList<>();
-    for (Path entry : entries(path)) {
-      String name = entry.getFileName().toString();
-      if (!name.startsWith(".")) names.add(name);
-    }
+    scan(names::add);
     names.sort(null);
     return List.copyOf(names);
+  }
+
+  @Override
+  public void scan(Visitor visitor) throws IOException {
+    scanAll(
+        path,
+        name -> {
+          if (!name.startsWith(".")) visitor.visit(name);
+        });
   }
 
   @Override
@@ -209,6 +218,17 @@ public final class FileDirectory implements Directory {
   }
 
   @Override
+  public Optional<Inodes> inodes() throws IOException {
+    long[] freeAndTotal = new long[2];
+    long result = Linux.inodes(path.toString(), freeAndTotal);
+    if (result < 0)
+      throw new IOException(
+          "cannot count the inodes of %s: %s".formatted(path, Linux.errorText((int) -result)));
+    return Optional.of(new Inodes(freeAndTotal[0], freeAndTotal[1]))
+        .filter(inodes -> inodes.total() > 0);
+  }
+
+  @Override
   public String toString() {
     return path.toString();
   }
@@ -247,16 +267,17 @@ public final class FileDirectory implements Directory {
 
   private static void delete(Path at) throws IOException {
     if (Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS)) {
-      for (Path entry : entries(at)) delete(entry);
+      scanAll(at, name -> delete(at.resolve(name)));
     }
     Files.deleteIfExists(at);
   }
 
-  private static List<Path> entries(Path directory) throws IOException {
+  /** Includes hidden names. */
+  private static void scanAll(Path directory, Visitor visitor) throws IOException {
     try (DirectoryStream<Path> stream = Files.newDirectoryStream(directory)) {
-      List<Path> entries = new ArrayList<>();
-      stream.forEach(entries::add);
-      return entries;
+      for (Path entry : stream) visitor.visit(entry.getFileName().toString());
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
     }
   }
 }

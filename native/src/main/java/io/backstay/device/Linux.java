@@ -105,6 +105,11 @@ final class Linux {
    */
   private static final int STATVFS_BYTES = 256;
 
+  /** Positions of f_files and f_favail among the longs of struct statvfs. */
+  private static final int STATVFS_INODES = 5;
+
+  private static final int STATVFS_FREE_INODES = 7;
+
   static final int EAGAIN = 11;
   static final int EBUSY = 16;
   static final int ENOENT = 2;
@@ -183,6 +188,8 @@ final class Linux {
         throws LastErrorException;
 
     static native int fstatvfs(int fd, Memory answer) throws LastErrorException;
+
+    static native int statvfs(String path, long[] answer) throws LastErrorException;
 
     static native int ioctl(int fd, long request, long argument) throws LastErrorException;
 
@@ -378,6 +385,17 @@ final class Linux {
         C.fstatvfs(fd, answer);
         return answer.getLong(Long.BYTES);
       }
+    });
+  }
+
+  /** Stores the free and the total number of inodes of a file system in {@code freeAndTotal}. */
+  static long inodes(String path, long[] freeAndTotal) {
+    return call(() -> {
+      long[] answer = new long[STATVFS_BYTES / Long.BYTES];
+      C.statvfs(path, answer);
+      freeAndTotal[0] = answer[STATVFS_FREE_INODES];
+      freeAndTotal[1] = answer[STATVFS_INODES];
+      return 0;
     });
   }
 

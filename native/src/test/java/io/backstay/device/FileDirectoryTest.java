@@ -1,10 +1,12 @@
 package io.backstay.device;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.Directory;
 import io.backstay.seam.DirectoryContract;
+import io.backstay.seam.Inodes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +37,14 @@ class FileDirectoryTest extends DirectoryContract {
     assertThat(mode("a/b/child")).isEqualTo("rwx------");
     assertThat(mode("a/b/file")).isEqualTo("rw-------");
     assertThat(mode("a/b/image")).isEqualTo("rw-------");
+  }
+
+  @Test
+  void theNumberOfInodesIsTheOneThatStatPrints() throws Exception {
+    Process stat = new ProcessBuilder("stat", "-f", "-c", "%c", directory.toString()).start();
+    long total = Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).trim());
+    assertThat(create().inodes().map(Inodes::total).orElse(0L)).isEqualTo(total);
+    create().inodes().ifPresent(inodes -> assertThat(inodes.free()).isBetween(1L, total - 1));
   }
 
   @Test

@@ -4,6 +4,7 @@ import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
+import io.backstay.seam.Inodes;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
@@ -55,6 +56,11 @@ final class LateDirectory implements Directory {
   }
 
   @Override
+  public void scan(Visitor visitor) throws IOException {
+    if (made.isPresent()) made.get().scan(visitor);
+  }
+
+  @Override
   public boolean has(String file) throws IOException {
     return made.isPresent() && made.get().has(file);
   }
@@ -102,6 +108,11 @@ final class LateDirectory implements Directory {
   @Override
   public long totalBytes() throws IOException {
     return parent.totalBytes();
+  }
+
+  @Override
+  public Optional<Inodes> inodes() throws IOException {
+    return parent.inodes();
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.backstay.space;
 
 import io.backstay.seam.Directory;
+import io.backstay.seam.Inodes;
 import io.backstay.seam.Time;
 import io.backstay.wire.DiskFacts;
 import io.micrometer.core.instrument.Gauge;
@@ -10,6 +11,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.ToDoubleFunction;
+import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +26,7 @@ public final class DiskUse {
   private final Time time;
   private final ReentrantLock sampling = new ReentrantLock();
   private final FillRate rate = new FillRate(RATE_OVER);
+  private final FillRate inodeRate = new FillRate(RATE_OVER);
 
   private DiskUse(Directory directory, Time time) {
     this.directory = directory;
@@ -46,9 +49,15 @@ public final class DiskUse {
         .description("size of the disk with the server's data")
         .baseUnit("bytes")
         .register(registry);
+    Gauge.builder("backstay.disk.inodes.free", disk, use -> use.inodes(Inodes::free))
+        .description("free inodes on the disk with the server's data")
+        .register(registry);
+    Gauge.builder("backstay.disk.inodes", disk, use -> use.inodes(Inodes::total))
+        .description("number of inodes of the disk with the server's data")
+        .register(registry);
     Gauge.builder("backstay.disk.time.to.full", disk, DiskUse::secondsToFull)
         .description(
-            "time until the disk is full at the current rate; infinite if it does not fill")
+            "time until the disk runs out of bytes or inodes at the current rate; infinite if it does not fill")
         .baseUnit("seconds")
         .register(registry);
     return disk;
@@ -56,7 +65,12 @@ public final class DiskUse {
 
   private double secondsToFull() {
     return meter(
-        facts -> facts.secondsToFull().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY));
+        facts -> facts.secondsLeft().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY));
+  }
+
+  private double inodes(ToLongFunction<Inodes> count) {
+    return meter(
+        facts -> facts.inodes().map(its -> (double) count.applyAsLong(its)).orElse(Double.NaN));
   }
 
   private double meter(ToDoubleFunction<DiskFacts> measure) {
@@ -71,9 +85,15 @@ public final class DiskUse {
       long total = directory.totalBytes();
       rate.sample(total - free, time.nanos());
       long forBulk = Math.max(0, free - SpaceReserve.freeBytesMin(total));
-      Optional<Long> secondsToFull =
-          Optional.of(rate.bytesPerSecond()).filter(it -> it > 0).map(it -> forBulk / it);
-      return Optional.of(new DiskFacts(free, total, secondsToFull));
+      Optional<Inodes> inodes = directory.inodes();
+      inodes.ifPresent(its -> inodeRate.sample(its.total() - its.free(), time.nanos()));
+      return Optional.of(
+          new DiskFacts(
+              free,
+              total,
+              rate.secondsToGrow(forBulk),
+              inodes,
+              inodes.map(InodeReserve::usable).flatMap(inodeRate::secondsToGrow)));
     } catch (IOException e) {
       LOG.warn("{}: its free space is not known: {}", directory.description(), e.getMessage());
       return Optional.empty();

@@ -1,6 +1,7 @@
 package io.backstay.space;
 
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * A growth rate, smoothed over some time. One thread takes the samples, and any thread may read the
@@ -10,6 +11,8 @@ import java.time.Duration;
  * the larger the change: growth during the whole smoothing time counts for two thirds.
  */
 public final class FillRate {
+  private static final long CENTURY_SECONDS = Duration.ofDays(36_525).toSeconds();
+
   private final double smoothSeconds;
   private long lastBytes;
   private long lastNanos;
@@ -35,6 +38,14 @@ public final class FillRate {
     begun = true;
     lastBytes = bytes;
     lastNanos = nanos;
+  }
+
+  /** Time until it has grown by this much. Empty if it does not grow, or would take a century. */
+  Optional<Long> secondsToGrow(long by) {
+    double rate = bytesPerSecond;
+    return rate > 0 && by / rate < CENTURY_SECONDS
+        ? Optional.of((long) (by / rate))
+        : Optional.empty();
   }
 
   public long bytesPerSecond() {

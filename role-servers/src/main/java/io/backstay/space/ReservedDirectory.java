@@ -3,14 +3,17 @@ package io.backstay.space;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Inodes;
 import io.backstay.seam.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * A server's directory, with a {@link SpaceReserve} for all files below it (rule X11).
+ * A server's directory, with a {@link SpaceReserve} and an {@link InodeReserve} for all files below
+ * it (rule X11).
  *
  * <p>Metadata, which are names and small files, may use the whole reserve. Work that frees space in
  * the end (apply, merge, deletion of a point) and the indexes of readers may use half of it: see
@@ -23,6 +26,7 @@ public final class ReservedDirectory implements Directory {
 
   private final Directory directory;
   private final SpaceReserve reserve;
+  private final InodeReserve inodeReserve;
   private final Purpose purpose;
 
   /** The purpose of a device. */
@@ -31,20 +35,26 @@ public final class ReservedDirectory implements Directory {
     RELIEF
   }
 
-  private ReservedDirectory(Directory directory, SpaceReserve reserve, Purpose purpose) {
+  private ReservedDirectory(
+      Directory directory, SpaceReserve reserve, InodeReserve inodeReserve, Purpose purpose) {
     this.directory = directory;
     this.reserve = reserve;
+    this.inodeReserve = inodeReserve;
     this.purpose = purpose;
   }
 
   /** The directory with its own reserve. */
   public static ReservedDirectory over(Directory directory, long bytesMax) throws IOException {
-    return new ReservedDirectory(directory, SpaceReserve.open(directory, bytesMax), Purpose.BULK);
+    return new ReservedDirectory(
+        directory,
+        SpaceReserve.open(directory, bytesMax),
+        InodeReserve.open(directory),
+        Purpose.BULK);
   }
 
   @Override
   public Directory relief() {
-    return new ReservedDirectory(directory, reserve, Purpose.RELIEF);
+    return new ReservedDirectory(directory, reserve, inodeReserve, Purpose.RELIEF);
   }
 
   @Override
@@ -54,12 +64,27 @@ public final class ReservedDirectory implements Directory {
 
   @Override
   public Directory child(String name) throws IOException {
-    return new ReservedDirectory(reserve.write(() -> directory.child(name)), reserve, purpose);
+    return new ReservedDirectory(
+        create(() -> directory.child(name)), reserve, inodeReserve, purpose);
+  }
+
+  private <T> T create(SpaceReserve.Write<T> creation) throws IOException {
+    return reserve.write(() -> inodeReserve.create(creation));
+  }
+
+  private void takeBack() {
+    reserve.takeBack();
+    inodeReserve.takeBack();
   }
 
   @Override
   public List<String> list() throws IOException {
     return directory.list();
+  }
+
+  @Override
+  public void scan(Visitor visitor) throws IOException {
+    directory.scan(visitor);
   }
 
   @Override
@@ -79,13 +104,13 @@ public final class ReservedDirectory implements Directory {
 
   @Override
   public AppendFile append(String name) throws IOException {
-    return new Appended(reserve.write(() -> directory.append(name)));
+    return new Appended(create(() -> directory.append(name)));
   }
 
   @Override
   public BlockDevice createDevice(String name, long sizeBytes) throws IOException {
     return new ReservedDevice(
-        reserve.write(() -> directory.createDevice(name, sizeBytes)), reserve, purpose);
+        create(() -> directory.createDevice(name, sizeBytes)), reserve, purpose);
   }
 
   @Override
@@ -99,7 +124,7 @@ public final class ReservedDirectory implements Directory {
       directory.rename(from, to);
       return directory;
     });
-    reserve.takeBack();
+    takeBack();
   }
 
   @Override
@@ -108,7 +133,7 @@ public final class ReservedDirectory implements Directory {
       directory.delete(name);
       return directory;
     });
-    reserve.takeBack();
+    takeBack();
   }
 
   @Override
@@ -133,15 +158,30 @@ public final class ReservedDirectory implements Directory {
   }
 
   @Override
+  public Optional<Inodes> inodes() throws IOException {
+    return directory.inodes();
+  }
+
+  @Override
   public void requireRoom(long bytes) throws IOException {
-    reserve.takeBack();
+    takeBack();
+    for (Optional<String> shortage; (shortage = shortage(bytes)).isPresent(); )
+      if (!reserve.deleteUnneeded()) throw new NoSpaceException(shortage.get());
+  }
+
+  /** Says why there is no room for a file of this size. Empty if there is. */
+  private Optional<String> shortage(long bytes) throws IOException {
     long kept = SpaceReserve.freeBytesMin(directory.totalBytes());
     long free = directory.usableBytes();
-    while (free - bytes < kept && reserve.deleteUnneeded()) free = directory.usableBytes();
-    if (free - bytes >= kept) return;
-    throw new NoSpaceException(
-        "the disk of %s has %d MiB free, but %d MiB are reserved for metadata, deletion and restore"
-            .formatted(description(), free >> 20, kept >> 20));
+    if (free - bytes < kept)
+      return Optional.of(
+          "the disk of %s has %d MiB free, but %d MiB are reserved for metadata, deletion and restore"
+              .formatted(description(), free >> 20, kept >> 20));
+    return inodes()
+        .filter(inodes -> InodeReserve.usable(inodes) == 0)
+        .map(inodes ->
+            "the disk of %s has only %d free inodes, which are reserved for metadata, deletion and restore"
+                .formatted(description(), inodes.free()));
   }
 
   @Override

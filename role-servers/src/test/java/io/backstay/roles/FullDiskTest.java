@@ -168,6 +168,31 @@ class FullDiskTest {
     assertThat(gids()).doesNotContainAnyElementsOf(gone);
   }
 
+  /** Rule G3. */
+  @Test
+  void withoutInodesDiffsWaitAtTheProxyAndPointsCanBeDeleted() throws Exception {
+    group.archive.die();
+    group.archive.disk.inodes(500);
+    group.archive.start();
+    LoggedSource source = full(4, 2);
+    others().delete("file");
+    for (int i = 0; others().inodes().orElseThrow().free() > 0; i++)
+      others().append("file" + i).close();
+    source.write(2);
+    source.snapshotWithoutLabel("waiting");
+    LoggedSource.await(() ->
+        group
+            .proxy
+            .service
+            .answer(TwinGroup.OPERATOR, new Command.ListVolumes())
+            .toString()
+            .contains("free inodes"));
+    assertThat(delete(gids().get(1)).state()).isEqualTo(State.DONE);
+    for (int i = 0; i < 100; i++) others().delete("file" + i);
+    source.awaitPoint(source.newest());
+    source.assertRestored(source.newest());
+  }
+
   /** Once, the deletion waited for the space that it was meant to free. */
   @Test
   void whereTwoDiffsDoNotFitAsOneTheOldestPointsCanGo() throws Exception {

@@ -69,6 +69,21 @@ class ReservedDirectoryTest extends DirectoryContract {
         .isInstanceOf(NoSpaceException.class);
   }
 
+  /** Rules X11 and G3. */
+  @Test
+  void withoutFreeInodesMetadataIsWrittenButNoDiff() throws IOException {
+    disk.inodes(500);
+    Directory directory = create();
+    for (int i = 0; others.inodes().orElseThrow().free() > 0; i++) others.append("f" + i).close();
+    assertThatThrownBy(() -> directory.requireRoom(0))
+        .isInstanceOf(NoSpaceException.class)
+        .hasMessageContaining("inodes");
+    for (int i = 0; i < 200; i++) directory.publish("state" + i % 10, some(10));
+    for (int i = 0; i < 30; i++) others.delete("f" + i);
+    directory.requireRoom(0);
+    assertThat(disk.directory("/server/reserved-inodes").list()).hasSize(64);
+  }
+
   @Test
   void whatIsAppendedOnAFullDiskIsThereOnce() throws IOException {
     Directory directory = create();

@@ -3,6 +3,7 @@ package io.backstay.seam;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -32,6 +33,19 @@ public interface Directory {
    * and are left out.
    */
   List<String> list() throws IOException;
+
+  /** Receives the names of a directory, one at a time. */
+  interface Visitor {
+    void visit(String name) throws IOException;
+  }
+
+  /**
+   * Visits the names that {@link #list} returns, in any order and without holding them in memory.
+   * Names that are created or deleted meanwhile may be visited or not.
+   */
+  default void scan(Visitor visitor) throws IOException {
+    for (String name : list()) visitor.visit(name);
+  }
 
   boolean has(String name) throws IOException;
 
@@ -88,12 +102,15 @@ public interface Directory {
   /** Total size of the disk, or of its quota, in bytes. */
   long totalBytes() throws IOException;
 
+  /** The inodes of the disk. Empty if its file system has no fixed number of them, like btrfs. */
+  Optional<Inodes> inodes() throws IOException;
+
   /**
    * Checks the free space before large data are written: images, diffs, and changes of a writable
    * export. Space that is reserved for metadata, deletion and restore is not available for them.
    *
    * @param bytes number of bytes to be written
-   * @throws NoSpaceException if there is not enough space besides the reserve
+   * @throws NoSpaceException if there are not enough bytes or inodes besides the reserve
    */
   default void requireRoom(long bytes) throws IOException {}
 

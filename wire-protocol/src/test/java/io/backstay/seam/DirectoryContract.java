@@ -9,7 +9,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -234,6 +236,20 @@ public abstract class DirectoryContract {
     assertThat(Thread.interrupted()).isTrue();
     assertThat(content).isEqualTo(bytes("1"));
     assertThat(directory.list()).containsExactly("c", "state");
+  }
+
+  @Test
+  void aScanVisitsEachNameOnceAndMayDeleteIt() throws IOException {
+    Directory directory = create();
+    for (int i = 0; i < 20; i++) directory.append("file" + i).close();
+    List<String> names = directory.list();
+    List<String> visited = new ArrayList<>();
+    directory.scan(name -> {
+      visited.add(name);
+      directory.delete(name);
+    });
+    assertThat(visited).containsExactlyInAnyOrderElementsOf(names);
+    assertThat(directory.list()).isEmpty();
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.backstay.twin;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Inodes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryNotEmptyException;
@@ -10,6 +11,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.util.List;
+import java.util.Optional;
 
 /** A folder of a {@link MemoryDisk} as one process sees it. */
 final class MemoryDirectory implements Directory {
@@ -156,6 +158,11 @@ final class MemoryDirectory implements Directory {
   @Override
   public long totalBytes() throws IOException {
     return disk.operate(mount, "total " + path, disk::capacityBytes);
+  }
+
+  @Override
+  public Optional<Inodes> inodes() {
+    return disk.inodes();
   }
 
   @Override

@@ -4,6 +4,7 @@ import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.Guard;
+import io.backstay.seam.Inodes;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.SharedMemories;
 import java.io.IOException;
@@ -47,6 +48,7 @@ public final class MemoryDisk {
   private long inodes = 1;
   private long boots = 1;
   private long capacityBytes = Long.MAX_VALUE;
+  private volatile long inodesMax = Long.MAX_VALUE;
   private long fileSystemBytes = Long.MAX_VALUE;
   private boolean reflinks;
   private volatile Optional<FrozenDisk.Changes> bitmap = Optional.empty();
@@ -171,6 +173,7 @@ public final class MemoryDisk {
       copy.reflinks = reflinks;
       copy.stamps = stamps;
       copy.capacityBytes = capacityBytes;
+      copy.inodesMax = inodesMax;
       copy.fileSystemBytes = fileSystemBytes;
     });
     return copy;
@@ -318,6 +321,17 @@ public final class MemoryDisk {
     locked(() -> fileSystemBytes = bytes);
   }
 
+  /** Limits the number of files and directories. */
+  public void inodes(long total) {
+    inodesMax = total;
+  }
+
+  Optional<Inodes> inodes() {
+    if (inodesMax == Long.MAX_VALUE) return Optional.empty();
+    return locked(
+        () -> Optional.of(new Inodes(Math.max(0, inodesMax - root.usedInodes()), inodesMax)));
+  }
+
   long fileSystemBytes() {
     return fileSystemBytes;
   }
@@ -327,7 +341,7 @@ public final class MemoryDisk {
   }
 
   void requireSpace(String path) throws NoSpaceException {
-    if (freeBytes() == 0)
+    if (freeBytes() == 0 || inodes().filter(inodes -> inodes.free() == 0).isPresent())
       throw new NoSpaceException("cannot create " + path + ": No space left on device");
   }
 

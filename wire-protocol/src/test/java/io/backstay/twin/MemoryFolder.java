@@ -134,6 +134,12 @@ final class MemoryFolder implements MemoryNode {
     return names.nodes.values().stream().mapToLong(MemoryNode::usedBytes).sum();
   }
 
+  long usedInodes() {
+    return names.nodes.values().stream()
+        .mapToLong(node -> node instanceof MemoryFolder folder ? 1 + folder.usedInodes() : 1)
+        .sum();
+  }
+
   private List<Change> kept(RandomGenerator random) {
     return switch (random.nextInt(4)) {
       case 0 -> List.of();

@@ -1,0 +1,93 @@
+package io.backstay.space;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Inodes;
+import io.backstay.seam.NoSpaceException;
+import java.io.IOException;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Does for inodes what {@link SpaceReserve} does for bytes. Empty files in {@link #DIRECTORY} hold
+ * some inodes. If other programs use up all the rest, these files are deleted one by one, so that
+ * metadata can still be written and points can still be deleted.
+ */
+public final class InodeReserve {
+  public static final String DIRECTORY = "reserved-inodes";
+
+  private static final int FILES = 64;
+
+  /** Not reserved again, so that servers on one disk do not take each other's released inodes. */
+  private static final int LEFT_FREE = 8;
+
+  /** Inodes that images and diffs leave free. On a small file system, they leave 2 percent. */
+  private static final long FREE_MAX = 10_000;
+
+  private static final int FREE_PART_OF_DISK = 50;
+
+  private static final Logger LOG = LoggerFactory.getLogger(InodeReserve.class);
+
+  private final Directory server;
+  private final int wanted;
+  private final Guard lock = new Guard();
+
+  /** The files are numbered from 0. */
+  private final AtomicInteger held = new AtomicInteger();
+
+  private InodeReserve(Directory server, int wanted) {
+    this.server = server;
+    this.wanted = wanted;
+  }
+
+  /** Reserves as many inodes as possible, if the file system has a fixed number of them. */
+  static InodeReserve open(Directory server) throws IOException {
+    InodeReserve reserve = new InodeReserve(server, server.inodes().isPresent() ? FILES : 0);
+    if (reserve.wanted > 0 && server.has(DIRECTORY))
+      reserve.held.set(server.child(DIRECTORY).list().size());
+    reserve.takeBack();
+    return reserve;
+  }
+
+  /** The free inodes that images and diffs may use; 0 if the disk counts as full. */
+  public static long usable(Inodes inodes) {
+    return Math.max(0, inodes.free() - Math.min(FREE_MAX, inodes.total() / FREE_PART_OF_DISK));
+  }
+
+  /** Creates a file or directory, with a reserved inode if there is no other. */
+  <T> T create(SpaceReserve.Write<T> creation) throws IOException {
+    while (true) {
+      try {
+        return creation.run();
+      } catch (NoSpaceException e) {
+        if (!releaseOne()) throw e;
+      }
+    }
+  }
+
+  private boolean releaseOne() throws IOException {
+    try (var _ = lock.hold()) {
+      if (held.get() == 0 || free() > 0) return false;
+      if (held.get() == wanted)
+        LOG.warn("{}: the disk has no free inodes, reserved ones are used", server.description());
+      server.child(DIRECTORY).delete(Integer.toString(held.decrementAndGet()));
+      return true;
+    }
+  }
+
+  /** Reserves the released inodes again, as far as there are free ones. */
+  void takeBack() {
+    if (held.get() >= wanted) return;
+    try (var _ = lock.hold()) {
+      for (; held.get() < wanted && free() > LEFT_FREE; held.incrementAndGet())
+        server.child(DIRECTORY).append(Integer.toString(held.get())).close();
+    } catch (IOException e) {
+      LOG.debug("{}: no inodes are reserved: {}", server.description(), e.getMessage());
+    }
+  }
+
+  private long free() throws IOException {
+    return server.inodes().map(Inodes::free).orElse(Long.MAX_VALUE);
+  }
+}

@@ -1,0 +1,37 @@
+package io.backstay.space;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.seam.Directory;
+import io.backstay.twin.ManualTime;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.DiskFacts;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+class DiskUseTest {
+  /** Rule G3. A busy volume takes less than one inode a second, which must not be rounded away. */
+  @Test
+  void theForecastCountsInodes() throws IOException {
+    MemoryDisk disk = new MemoryDisk();
+    disk.capacity(1L << 30);
+    disk.inodes(1000);
+    Directory directory = disk.directory("/server");
+    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    SimpleMeterRegistry registry = new SimpleMeterRegistry();
+    DiskUse use = DiskUse.of(directory, time, registry);
+    for (int hour = 0; hour < 48; hour++) {
+      for (int i = 0; i < 10; i++) directory.append("file-%d-%d".formatted(hour, i)).close();
+      time.advance(Duration.ofHours(1));
+      use.facts();
+    }
+    DiskFacts facts = use.facts().orElseThrow();
+    assertThat(facts.secondsToFull()).isEmpty();
+    assertThat(Duration.ofSeconds(facts.secondsLeft().orElseThrow()).toHours()).isBetween(49L, 50L);
+    assertThat(registry.get("backstay.disk.inodes.free").gauge().value()).isEqualTo(519);
+    assertThat(registry.get("backstay.disk.time.to.full").gauge().value()).isFinite();
+  }
+}
