@@ -2,6 +2,7 @@ package io.backstay.wire;
 
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
@@ -78,18 +79,27 @@ public record Recoverable(
   /**
    * The record of a copy that an archive has put aside, under the name of the copy. The catalog may
    * not know the volume any more, or have another one with its name.
+   *
+   * @return empty only if every archive says that it has no such copy
+   * @throws UnreachableException if only an archive that cannot answer now may have it
    */
   public static Optional<ProtectionRecord> record(Servers servers, String copy)
       throws IOException, InterruptedException {
+    Optional<UnreachableException> unanswered = Optional.empty();
     for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
       try {
         Reply reply = servers.call(archive.name(), new Command.FindRecord(copy));
         if (reply instanceof Reply.SignedRecord signed)
           return Optional.of(Cbor.volume(signed.record()).named(copy));
+        if (reply instanceof Reply.Refused refused
+            && refused.refusal().code().advice() == RefusalCode.Advice.RETRY)
+          throw new UnreachableException(
+              "%s: %s".formatted(archive.name(), refused.refusal().message()), null);
       } catch (UnreachableException e) {
-        // Another archive may have it, too.
+        unanswered = Optional.of(e); // Another archive may have it, too.
       }
     }
+    if (unanswered.isPresent()) throw unanswered.get();
     return Optional.empty();
   }
 }

@@ -22,8 +22,9 @@ record UndeletePlanner(ServerCalls calls) {
   UndeletePlan plan(Plan.Head head, Undelete.Input input) throws RefusedException {
     CatalogView view = calls.catalog();
     ServersAsked asked = new ServersAsked(calls);
-    Map<String, Reply.Volumes> answers =
-        asked.volumes(view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList());
+    List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+    Map<String, Reply.Volumes> answers = asked.volumes(all);
+    List<String> away = all.stream().filter(archive -> !answers.containsKey(archive)).toList();
     Optional<ProtectionRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
     Optional<Recoverable> newest = Recoverable.volume(Recoverable.in(answers), input.name());
     ProtectionRecord record;
@@ -31,7 +32,11 @@ record UndeletePlanner(ServerCalls calls) {
       record = calls.volume(newest.get().copy()).named(input.volume());
       if (now.filter(its -> !its.born().equals(record.born())).isPresent())
         throw isTaken(input, newest.get());
-    } else record = now.filter(its -> isBackInPart(asked, its)).orElseThrow(() -> nothing(input));
+    } else {
+      record =
+          now.filter(its -> isBackInPart(asked, its))
+              .orElseThrow(() -> away.isEmpty() ? nothing(input) : unanswered(input, away));
+    }
     long epoch =
         answers.values().stream()
             .flatMap(its -> its.find(input.volume()).stream())
@@ -39,6 +44,7 @@ record UndeletePlanner(ServerCalls calls) {
             .max()
             .orElse(0);
     List<String> archives = record.copies().stream().filter(answers::containsKey).toList();
+    if (archives.isEmpty() && !away.isEmpty()) throw unanswered(input, away);
     return new UndeletePlan(head, record, epoch, archives);
   }
 
@@ -57,6 +63,17 @@ record UndeletePlanner(ServerCalls calls) {
             .attempted(input.summary())
             .found("it was never cleared, or more than 7 days ago, or its disk was full since")
             .next("backstay undelete lists all that can be brought back"));
+  }
+
+  /** The run waits, because the volume may be on one of these archives (rule K4). */
+  private static RefusedException unanswered(Undelete.Input input, List<String> away) {
+    return new RefusedException(
+        Refusal.of(
+                RefusalCode.UNREACHABLE,
+                "no answer from %s, which may have '%s'"
+                    .formatted(String.join(", ", away), input.name()))
+            .attempted(input.summary())
+            .next("Backstay retries until the server is back"));
   }
 
   private static RefusedException isTaken(Undelete.Input input, Recoverable cleared) {

@@ -14,8 +14,11 @@ import io.backstay.workflow.Restore;
 import io.backstay.workflow.RunInput;
 import io.temporal.testing.TestWorkflowEnvironment;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
@@ -34,6 +37,11 @@ import org.junit.jupiter.api.Test;
 @Slow
 class InterruptionTest {
   private static final int IN_FIXED_SET = 30;
+
+  /** Trials that once failed. */
+  private static final Set<String> PINNED =
+      Set.of("undelete-loss-BEFORE-2", "undelete-loss-AFTER-2");
+
   private static final int AT_ONCE = 40;
   private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
 
@@ -148,25 +156,27 @@ class InterruptionTest {
 
   /** Tries calls and moments of each scenario in parallel, because they mostly wait. */
   private void tryEverywhere(List<Scenario> scenarios, String how, Trial trial) throws Exception {
-    List<Callable<Void>> trials = new ArrayList<>();
+    Map<String, Callable<Void>> trials = new LinkedHashMap<>();
     for (Scenario scenario : scenarios) {
       int calls = callsOf(scenario, how);
       for (int call = 1; call <= calls; call++) {
         for (Moment moment : Moment.values()) {
           int at = call;
-          trials.add(() -> tryOnce(scenario, how, trial, at, moment));
+          String name = "%s-%s-%s-%d".formatted(scenario, how, moment, call);
+          trials.put(name, () -> tryOnce(scenario, name, trial, at, moment));
         }
       }
     }
+    List<String> chosen = Sample.of(List.copyOf(trials.keySet()), IN_FIXED_SET, PINNED::contains);
     List<Throwable> failures = new ArrayList<>();
-    for (List<Callable<Void>> some : portions(Sample.of(trials, IN_FIXED_SET))) {
+    for (List<Callable<Void>> some : portions(chosen.stream().map(trials::get).toList())) {
       try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
         for (Future<Void> done : threads.invokeAll(some)) {
           if (done.state() == Future.State.FAILED) failures.add(done.exceptionNow());
         }
       }
     }
-    assertThat(failures).as("of %d trials", trials.size()).isEmpty();
+    assertThat(failures).as("of %d trials", chosen.size()).isEmpty();
   }
 
   /** With more in parallel, Temporal's test server would miss its own deadlines. */
@@ -177,9 +187,8 @@ class InterruptionTest {
     return portions;
   }
 
-  private static Void tryOnce(Scenario scenario, String how, Trial trial, int call, Moment moment)
+  private static Void tryOnce(Scenario scenario, String name, Trial trial, int call, Moment moment)
       throws Exception {
-    String name = "%s-%s-%s-%d".formatted(scenario, how, moment, call);
     try (Attempt attempt = new Attempt(scenario, name)) {
       trial.of(attempt, call, moment);
     }

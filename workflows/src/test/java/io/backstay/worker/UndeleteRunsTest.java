@@ -1,0 +1,47 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.wire.Command;
+import io.backstay.workflow.Undelete;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/** An archive that cannot answer is no proof that a cleared volume is gone (rules U13 and K4). */
+class UndeleteRunsTest {
+  private static final Undelete.Input INPUT = new Undelete.Input("gone", null);
+
+  @AutoClose private final TestGroup group = TestGroup.start();
+
+  @Test
+  void anArchiveThatIsAwayIsWaitedFor() throws Exception {
+    group.servers.stop("a0");
+    assertWaitsUntil(() -> group.servers.restart("a0"));
+  }
+
+  @Test
+  void anArchiveThatIsStartingIsWaitedFor() throws Exception {
+    group.servers.refuse(
+        (_, command) -> command instanceof Command.FindRecord,
+        Refusal.of(RefusalCode.STARTING, "a0 is starting"));
+    assertWaitsUntil(() -> group.servers.refuse((_, _) -> false, null));
+  }
+
+  private void assertWaitsUntil(Runnable archiveAnswers) throws Exception {
+    group.servers.protectDeleted("gone");
+    Started started = group.begin(INPUT);
+    group.until(this::isWaiting);
+    archiveAnswers.run();
+    assertThat(group.completed(started, Undelete.Result.class).archives()).containsExactly("a0");
+  }
+
+  private boolean isWaiting() {
+    try {
+      return !group.runs.describe(INPUT.workflowId()).waiting().isEmpty();
+    } catch (Exception e) {
+      throw new AssertionError(e);
+    }
+  }
+}
