@@ -34,7 +34,7 @@ record UndeletePlanner(ServerCalls calls) {
         throw isTaken(input, newest.get());
     } else {
       record =
-          now.filter(its -> isBackInPart(asked, its))
+          now.filter(its -> isStillReserved(view, input) || isBackInPart(asked, its))
               .orElseThrow(() -> away.isEmpty() ? nothing(input) : unanswered(input, away));
     }
     long epoch =
@@ -46,6 +46,12 @@ record UndeletePlanner(ServerCalls calls) {
     List<String> archives = record.copies().stream().filter(answers::containsKey).toList();
     if (archives.isEmpty() && !away.isEmpty()) throw unanswered(input, away);
     return new UndeletePlan(head, record, epoch, archives);
+  }
+
+  /** An earlier run was terminated. This one repeats its steps and releases the volume. */
+  private static boolean isStillReserved(CatalogView view, Undelete.Input input) {
+    return view.reservations().stream()
+        .anyMatch(held -> held.workflowId().equals(input.workflowId()));
   }
 
   /** An earlier run was interrupted before it reached the storage. */

@@ -40,7 +40,11 @@ class InterruptionTest {
 
   /** Trials that once failed. */
   private static final Set<String> PINNED =
-      Set.of("undelete-loss-BEFORE-2", "undelete-loss-AFTER-2");
+      Set.of(
+          "undelete-loss-BEFORE-2",
+          "undelete-loss-AFTER-2",
+          "undelete-terminate-BEFORE-7",
+          "undelete-terminate-AFTER-7");
 
   private static final int AT_ONCE = 40;
   private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
