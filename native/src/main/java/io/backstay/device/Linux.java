@@ -160,8 +160,8 @@ final class Linux {
     static native long pwrite(int fd, long from, long lengthBytes, long offset)
         throws LastErrorException;
 
-    static native long preadv2(int fd, long[] vector, int vectors, long offset, int flags)
-        throws LastErrorException;
+    /** It fails at every cache miss, and an exception would cost more than the call. */
+    static native long preadv2(int fd, long[] vector, int vectors, long offset, int flags);
 
     static native int flock(int fd, int operation) throws LastErrorException;
 
@@ -244,7 +244,7 @@ final class Linux {
 
   /**
    * Reads only data in the page cache, into the buffer from its position, which does not change.
-   * Returns -EAGAIN if there are none. Only for direct buffers.
+   * Returns -1 if there are none, or after any error. Only for direct buffers.
    */
   static long readNow(int fd, ByteBuffer into, long offset) {
     return withAddress(

@@ -37,7 +37,7 @@ final class VolumeReads {
       try {
         if (!data.readNow(gap.start(), slice(into, offset, gap))) {
           List<Gaps.Gap> rest = List.copyOf(gaps.subList(i, gaps.size()));
-          time.fork(volume + "/read", () -> readSlowly(offset, into, rest, answer));
+          time.offload(volume + "/read", () -> readSlowly(offset, into, rest, answer));
           return Export.LATER;
         }
       } catch (IOException e) {

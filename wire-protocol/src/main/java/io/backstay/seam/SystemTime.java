@@ -3,7 +3,9 @@ package io.backstay.seam;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
@@ -16,6 +18,24 @@ enum SystemTime implements Time {
    * in memory would return the same numbers again (rule P3).
    */
   private static final RandomGenerator RANDOM = new SecureRandom();
+
+  /** Further tasks wait for a free thread. Disks are fastest with many reads at once. */
+  private static final int OFFLOADED_MAX = 64;
+
+  private static final int IDLE_SECONDS = 10;
+
+  private static final ThreadPoolExecutor OFFLOADED =
+      new ThreadPoolExecutor(
+          OFFLOADED_MAX,
+          OFFLOADED_MAX,
+          IDLE_SECONDS,
+          TimeUnit.SECONDS,
+          new LinkedBlockingQueue<>(),
+          Thread.ofPlatform().daemon().name("offloaded-", 0).factory());
+
+  static {
+    OFFLOADED.allowCoreThreadTimeOut(true);
+  }
 
   @Override
   public Instant now() {
@@ -45,6 +65,11 @@ enum SystemTime implements Time {
   @Override
   public Thread forkPlatform(String name, Runnable body) {
     return Thread.ofPlatform().daemon().name(name).start(body);
+  }
+
+  @Override
+  public void offload(String name, Runnable task) {
+    OFFLOADED.execute(task);
   }
 
   @Override

@@ -35,6 +35,15 @@ public interface Time {
     return fork(name, body);
   }
 
+  /**
+   * Runs a short task that waits for a disk on a shared platform thread. A virtual thread would
+   * have to hand its system call to such a thread anyway, which doubles the changes of thread. The
+   * number of threads is limited, so the task must not wait for another one.
+   */
+  default void offload(String name, Runnable task) {
+    fork(name, task);
+  }
+
   /** Not for secrets. For many random bytes, use it only to seed another generator. */
   RandomGenerator random();
 
