@@ -36,7 +36,8 @@ took() {
   seconds=$((seconds / 1000000)).$(printf %06d $((seconds % 1000000)))
 }
 
-# race TITLE [BEFORE]: runs what `names` and `commands` have in turn, after the shell command BEFORE in each round.
+# race TITLE [BEFORE]: runs the contenders in turn, after the shell command BEFORE in each round. Each result is checked against
+# the source, outside of the measured time.
 race() {
   local round i
   declare -A all=()
@@ -47,6 +48,8 @@ race() {
       rm -rf "$work/copy"
       settle
       took "${commands[at]}"
+      bash -euo pipefail -c "${checks[at]}" >"$work/log" 2>&1 ||
+        die 1 "the result of ${names[at]} differs from its source, so its time of $seconds s means nothing"$'\n'"$(tail -n 20 "$work/log")"
       all[$at]+=" $seconds"
       say "round $((round + 1)) of $rounds: ${names[at]} $seconds s"
     done
@@ -59,8 +62,11 @@ race() {
   done
 }
 
-# contender NAME COMMAND: it may leave its result in $work/copy.
-contender() { names+=("$1"); commands+=("$2"); }
+# contender NAME COMMAND CHECK: the shell command CHECK fails unless the result of COMMAND equals the source. Both may use $work/copy.
+contender() { names+=("$1"); commands+=("$2"); checks+=("$3"); }
+
+# archived SOURCE: prints a check that the newest point of vol0 equals the file.
+archived() { echo "$launcher restore vol0 --to $work/copy --dir $work/group; cmp '$1' $work/copy"; }
 
 # Largest resident memory of each server so far.
 peaks() {
@@ -83,6 +89,7 @@ client() {
 # Half of the volume is random, a quarter can be compressed, the rest is zero; every byte is written.
 make_image() {
   image=$work/image-$size
+  copied="cmp '$image' $work/copy" # the check of a contender that copies it
   [[ -e $image ]] && return
   say "making an image of $size bytes, once"
   local bytes=$((size))
@@ -96,18 +103,19 @@ make_image() {
 
 # copies SOURCE: the other programs.
 copies() {
-  contender "nbdkit file | nbdcopy" "nbdkit --readonly -U - file '$1' --run 'nbdcopy --flush \"\$uri\" $work/copy'"
-  contender "dd, direct" "dd 'if=$1' of=$work/copy bs=1M iflag=direct oflag=direct conv=sparse,fsync"
-  contender "qemu-img convert" "qemu-img convert -f raw -O raw -T none -t none '$1' $work/copy"
+  contender "nbdkit file | nbdcopy" "nbdkit --readonly -U - file '$1' --run 'nbdcopy --flush \"\$uri\" $work/copy'" "$copied"
+  contender "dd, direct" "dd 'if=$1' of=$work/copy bs=1M iflag=direct oflag=direct conv=sparse,fsync" "$copied"
+  contender "qemu-img convert" "qemu-img convert -f raw -O raw -T none -t none '$1' $work/copy" "$copied"
 }
 
 full_backup() {
   make_image
   bs up >/dev/null
   bs volume add vol0 --kind plain --device "$image" >/dev/null
-  contender "backstay backup full" "$launcher backup full vol0 --dir $work/group"
+  contender "backstay backup full" "$launcher backup full vol0 --dir $work/group" "$(archived "$image")"
   copies "$image"
-  contender "restic backup" "export RESTIC_PASSWORD=b; restic -q --no-cache -r $work/copy init; restic -q --no-cache -r $work/copy backup '$image'"
+  local restic="RESTIC_PASSWORD=b restic -q --no-cache -r $work/copy"
+  contender "restic backup" "$restic init; $restic backup '$image'" "$restic dump latest '$image' | cmp '$image'"
   race "full backup of $size bytes"
   peaks
 }
@@ -117,7 +125,7 @@ restore() {
   bs up >/dev/null
   bs volume add vol0 --kind plain --device "$image" >/dev/null
   bs backup full vol0 >/dev/null
-  contender "backstay restore" "$launcher restore vol0 --to $work/copy --dir $work/group"
+  contender "backstay restore" "$launcher restore vol0 --to $work/copy --dir $work/group" "$copied"
   copies "$(find "$work/group/servers" -path '*/volumes/vol0/image-*.raw' | sort | tail -n 1)"
   race "restore of $size bytes"
   peaks
@@ -130,9 +138,10 @@ hash_backup() {
   bs up >/dev/null
   bs volume add vol0 --kind plain --device "$source" >/dev/null
   bs backup full vol0 >/dev/null
-  contender "backstay backup hash" "$launcher backup hash vol0 --dir $work/group"
-  contender "restic backup" "$restic backup $source"
-  contender "rsync --inplace" "rsync --inplace --no-whole-file $source $work/rsync"
+  contender "backstay backup hash" "$launcher backup hash vol0 --dir $work/group" "$(archived "$source")"
+  # Without --force and --ignore-times, both skip a file whose size and time look unchanged. rsync compares only whole seconds.
+  contender "restic backup" "$restic backup --force $source" "$restic dump latest $source | cmp $source"
+  contender "rsync --inplace" "rsync --inplace --no-whole-file --ignore-times $source $work/rsync" "cmp $source $work/rsync"
   took "$restic init"
   local i
   for i in 1 2; do took "${commands[i]}"; done
@@ -182,6 +191,8 @@ nbd() {
         client "$uri" $how --time_based --runtime="$seconds_each" |
           jq -r '(if .write.total_ios > 0 then .write else .read end) | "\(.iops) \(.bw_bytes) \(.clat_ns.percentile["99.000000"])"' |
           awk -v row="${name%%|*}" -v server="${server%%|*}" '{ printf "%-36s %-12s %10d %8d %10d\n", row, server, $1, $2 / 1048576, $3 / 1000 }'
+        client "$uri" --rw=randwrite --bs=4k --iodepth=16 --io_size=4m --randrepeat=0 --verify=crc32c --verify_state_save=0 >/dev/null ||
+          die 1 "${server%%|*} does not return what was written to it, so its figures mean nothing"
         if [[ -n ${server#*|} ]]; then kill $! && wait $! || true; fi
       done
     done
@@ -243,7 +254,7 @@ run_bench() {
   local what=${1:-} tool missing=()
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
-  size=4G rounds=3 seconds_each=6 volumes=100 work=$app_root/bench names=() commands=()
+  size=4G rounds=3 seconds_each=6 volumes=100 work=$app_root/bench names=() commands=() checks=()
   while (($#)); do
     case $1 in
       --size) size=$2 ;;
