@@ -4,6 +4,8 @@
 #   group.sh record 0.1.0         makes a group with the Backstay of this tree, and packs it
 #   group.sh prove 0.1.0 DIR      unpacks it in DIR, and starts the Backstay of this tree on it
 #
+# Its certificates expire after a year, and "up" renews them. Its authority lasts ten years, that of 0.1.0 until December 2036.
+#
 # Needs root, BACKSTAY_TEMPORAL, and the packages util-linux, iproute2, xz-utils and, to record, jq and libnbd-bin.
 # A group has absolute paths and ports. So it runs with a /var/lib and a network of its own, and all its processes end with this script.
 set -euo pipefail
@@ -63,6 +65,7 @@ prove() {
   tar -xJf "$packed"
   rm backstay/group/configs/a0.json # from the recovery kit
   backstay up
+  backstay schedule pause nightly # at 02:30, its backup would collide with the one below
   while read -r sum point; do
     # shellcheck disable=SC2086 # words
     backstay restore $point --to /var/lib/restored.img

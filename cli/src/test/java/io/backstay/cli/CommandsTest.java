@@ -334,6 +334,9 @@ class CommandsTest {
     String add = "policy add disks --volumes disk* --every 1h --keep 14d,12m";
     group.backstay(add.split(" ")).fitting("schedule-change");
     assertThat(group.backstay(add.split(" ")).exit()).as("it exists").isEqualTo(4);
+    // Otherwise they would start runs of their own if the test ran at a full hour.
+    for (String schedule : List.of("disks", "disks-keep"))
+      group.backstay("schedule", "pause", schedule).fitting("schedule-change");
     Path disk = directory.resolve("disk1.img");
     Files.write(disk, new byte[1 << 20]);
     group

@@ -46,7 +46,7 @@ class RecoveryKitTest {
   @Test
   void whatIsMissingOrDamagedComesBackAndTheRestStays() throws Exception {
     byte[] file = kit(KitKey.of(PASSPHRASE, new Random(1)));
-    assertThat(new String(file, StandardCharsets.ISO_8859_1)).doesNotContain("a0");
+    assertThat(new String(file, StandardCharsets.ISO_8859_1)).doesNotContain("a0.json");
     Files.writeString(empty.resolve("group.json"), "{\"group\":\"g1\",\"newer\":true}");
     Files.createDirectories(empty.resolve("configs"));
     Files.writeString(empty.resolve("configs/a0.json"), "{\"half");

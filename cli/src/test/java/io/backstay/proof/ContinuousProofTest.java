@@ -6,6 +6,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -51,7 +52,7 @@ class ContinuousProofTest {
   private static final int NEWER_DIFFS = 4;
 
   @AutoClose private LiveGroup group;
-  private final long seed = new Random().nextLong();
+  private final long seed = Sample.seed();
   private final Random random = new Random(seed);
 
   @BeforeAll

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -48,7 +49,7 @@ class ContinuousTroubleTest {
   private Path archive;
   private final List<Path> mounted = new ArrayList<>();
   private LiveGroup group;
-  private final long seed = new Random().nextLong();
+  private final long seed = Sample.seed();
   private final Random random = new Random(seed);
 
   @BeforeAll

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -81,7 +82,7 @@ class DiskTroubleTest {
       made.setLength(ContinuousVolume.SIZE);
     }
     Path flag = directory.resolve("broken");
-    long seed = new Random().nextLong();
+    long seed = Sample.seed();
     System.out.println("seed=" + seed);
     try (FailingDisk disk =
             FailingDisk.mount(

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +27,7 @@ class DoctorProofTest {
 
   @Test
   void whatDoctorNamesHeals(@TempDir Path directory) throws Exception {
-    long seed = new Random().nextLong();
+    long seed = Sample.seed();
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0", "a1"), seed)) {

@@ -3,6 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Time;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,7 +33,7 @@ class LostHostsTest {
   private static final Duration REPAIRED_MAX = Duration.ofMinutes(8);
   private static final String PASS = "echo 'a long passphrase' >pass";
 
-  private final Random random = new Random();
+  private final Random random = new Random(Sample.seed());
   private final List<HostVolume> volumes = new ArrayList<>();
   @TempDir private Path scratch;
   private RealHosts hosts;

@@ -10,6 +10,7 @@ import io.backstay.proof.ContinuousVolume.Point;
 import io.backstay.proof.ContinuousVolume.Restored;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -55,7 +56,7 @@ class PointsProofTest {
   private static final long IN_A_PAYLOAD = 32 + 4096 + 100;
 
   @AutoClose private LiveGroup group;
-  private final long seed = new Random().nextLong();
+  private final long seed = Sample.seed();
 
   @BeforeAll
   void start(@TempDir Path directory) throws IOException, InterruptedException {

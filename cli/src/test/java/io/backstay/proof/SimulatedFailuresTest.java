@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.terminal.Schema;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +26,7 @@ class SimulatedFailuresTest {
 
   @Test
   void theyEndAndNothingIsLost(@TempDir Path directory) throws Exception {
-    long seed = new Random().nextLong();
+    long seed = Sample.seed();
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0"), seed)) {

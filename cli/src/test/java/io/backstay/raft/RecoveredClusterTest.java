@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
 import io.backstay.harness.Answer;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,7 +53,7 @@ class RecoveredClusterTest {
   @Test
   @EnabledIfSystemProperty(named = "backstay.long", matches = "true")
   void largerClustersSurviveEverything() throws Exception {
-    long seed = System.nanoTime();
+    long seed = Sample.seed();
     Random random = new Random(seed);
     for (int nodes : List.of(3, 5)) {
       try (DqliteCluster cluster =

@@ -8,6 +8,7 @@ import io.backstay.command.Tools;
 import io.backstay.seam.Time;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
+import io.backstay.twin.Sample;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -67,7 +68,7 @@ class MachineCampaignTest {
     NO_SPACE
   }
 
-  private final long seed = Long.getLong("backstay.seed", new Random().nextLong());
+  private final long seed = Sample.seed();
   private final Random random = new Random(seed);
   private final Tools tools = new Tools(System.getenv("PATH"));
 
@@ -140,7 +141,7 @@ class MachineCampaignTest {
       machine.switchOff();
       old = machine.disks();
       machine.switchOn();
-      group.other("vm", "add", "web", "--schedule", "1d");
+      group.other("vm", "add", "web", "--schedule", "3650d"); // never due during the test
       Instant newest = round(0, Event.NOTHING, check(Instant.MIN));
       for (int round = 1; round < ROUNDS; round++) {
         int at = (round - 1) % events.size();

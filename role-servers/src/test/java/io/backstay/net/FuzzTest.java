@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.Role;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
+import io.backstay.twin.Sample;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -47,7 +48,7 @@ class FuzzTest {
   private static final int PAYLOAD_BYTES_MAX = 200_000;
 
   @TempDir private Path directory;
-  private final long seed = new Random().nextLong();
+  private final long seed = Sample.seed();
   private final Random random = new Random(seed);
   private ResourceLeakDetector.Level level;
   private CertifiedGroup group;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.net.PayloadMemory.Claim;
 import io.backstay.net.PayloadMemory.Lease;
+import io.backstay.twin.Sample;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -53,7 +54,7 @@ class PayloadMemoryTest {
 
   @Test
   void noTwoBuffersOverlapWhateverIsTakenAndGivenBack() {
-    long seed = new Random().nextLong();
+    long seed = Sample.seed();
     Random random = new Random(seed);
     List<Lease> held = new ArrayList<>();
     for (int i = 0; i < 20_000; i++) {

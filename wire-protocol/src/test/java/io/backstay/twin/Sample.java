@@ -15,6 +15,11 @@ import java.util.stream.LongStream;
 public final class Sample {
   private Sample() {}
 
+  /** The seed of a test that needs only one. {@code -Dbackstay.seed=N} tries another. */
+  public static long seed() {
+    return Long.getLong("backstay.seed", 1);
+  }
+
   /** The fixed set gets {@code many} cases, and the shares divide the others among them. */
   public static <T> List<T> of(List<T> cases, int many) {
     return of(cases, many, _ -> false);

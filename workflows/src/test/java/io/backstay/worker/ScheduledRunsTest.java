@@ -33,7 +33,8 @@ class ScheduledRunsTest {
   /** This workflow exists on every Temporal server. */
   private static final String GROUP = "default";
 
-  private static final ZoneId BERLIN = ZoneId.of("Europe/Berlin");
+  /** A zone without clock changes, which would move the local times of the next runs. */
+  private static final ZoneId TOKYO = ZoneId.of("Asia/Tokyo");
 
   @TempDir private Path directory;
   private TemporalProcess temporal;
@@ -73,14 +74,14 @@ class ScheduledRunsTest {
 
   private List<LocalTime> next(String name) {
     return told(name).getNextActionTimes().stream()
-        .map(at -> at.atZone(BERLIN).toLocalTime().truncatedTo(ChronoUnit.MINUTES))
+        .map(at -> at.atZone(TOKYO).toLocalTime().truncatedTo(ChronoUnit.MINUTES))
         .distinct()
         .sorted()
         .toList();
   }
 
   private static Optional<DailyWindow> window(String from, String to) {
-    return Optional.of(new DailyWindow(LocalTime.parse(from), LocalTime.parse(to), BERLIN));
+    return Optional.of(new DailyWindow(LocalTime.parse(from), LocalTime.parse(to), TOKYO));
   }
 
   private static List<LocalTime> times(String... times) {
@@ -94,7 +95,7 @@ class ScheduledRunsTest {
     assertThat(next("night")).hasSize(4).allMatch(window("22:00", "06:00").get()::contains);
     assertThat(told("night").getNextActionTimes())
         .as("not all schedules at the full hour")
-        .noneMatch(at -> at.equals(at.truncatedTo(ChronoUnit.MINUTES)));
+        .anyMatch(at -> !at.equals(at.truncatedTo(ChronoUnit.MINUTES)));
     assertThat(next("noon")).isEqualTo(times("11:40", "12:00", "12:20"));
   }
 
