@@ -11,6 +11,7 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 100
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
   many         what each of many small volumes costs
+  thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   endurance    a logged volume under random writes for --seconds, such as 600
 
 It needs about six times the size on the disk. As root it empties the page cache before each run.
@@ -241,6 +242,66 @@ many() {
   peaks
 }
 
+# scatter TARGET PATTERN PIECES: writes 1 MiB to each of so many places, spread evenly over the volume.
+scatter() {
+  local i
+  for ((i = 0; i < $3; i++)); do echo "write -q -P $((($2 + i) % 255 + 1)) $((size / $3 * i + $2 * 2 ** 20)) 1M"; done |
+    qemu-io -f raw "$1" >/dev/null
+}
+
+# thin_change TARGET: holes get data, and data become a hole.
+thin_change() {
+  scatter "$1" 5 4
+  qemu-io -f raw -d unmap -c "write -q -z -u $((size / 64)) 1M" "$1"
+}
+
+# timed LABEL WORD...: prints how long a command of Backstay takes.
+timed() {
+  took "$launcher ${*:2} --dir $work/group"
+  printf '%-40s %8.2f s\n' "$1" "$seconds"
+}
+
+# thin_jobs VOLUME: what is the same for both kinds. $work/source has the data that the volume should have.
+thin_jobs() {
+  local archive
+  timed "replication" replicate "$1" --to a1
+  timed "verify" verify "$1" --archive a0
+  timed "verify against the source" verify "$1" --archive a0 --source
+  for archive in a0 a1; do
+    timed "restore from $archive" restore "$1" --archive $archive --to "$work/copy"
+    took "qemu-img compare -f raw -F raw $work/source $work/copy"
+    rm "$work/copy"
+    printf '%-40s %8d MiB\n' "space at $archive" "$(du -sm "$work/group/servers/$archive/archive/volumes/$1" | cut -f 1)"
+  done
+  echo "both restored copies equal the source"
+}
+
+thin() {
+  local source=$work/source uri
+  bs up --archives 2 >/dev/null
+  truncate -s "$size" "$source"
+  scatter "$source" 0 64
+  echo "a plain volume of $(numfmt --to=iec "$size")iB with 64 MiB of data"
+  bs volume add plain --kind plain --device "$source" --archive a0 >/dev/null
+  timed "full backup" backup full plain
+  timed "hash backup, unchanged" backup hash plain
+  thin_change "$source"
+  timed "hash backup, 5 MiB changed" backup hash plain
+  thin_jobs plain
+
+  printf '\na logged volume with the same data\n'
+  truncate -s "$size" "$work/peer"
+  bs volume add logged --kind logged --device "$work/peer" --log-size 512M --archive a0 >/dev/null
+  uri=$(bs volume show logged | jq -r .volume.nbdUri)
+  scatter "$uri" 0 64
+  timed "full backup" backup full logged
+  thin_change "$uri"
+  timed "snapshot, 5 MiB changed" snapshot take logged
+  thin_jobs logged
+  echo
+  peaks
+}
+
 endurance() {
   local uri
   bs up >/dev/null
@@ -255,6 +316,7 @@ run_bench() {
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
   size=4G rounds=3 seconds_each=6 volumes=100 work=$app_root/bench names=() commands=() checks=()
+  [[ $what != thin ]] || size=8T
   while (($#)); do
     case $1 in
       --size) size=$2 ;;
@@ -267,14 +329,14 @@ run_bench() {
     shift 2 || die 2 "the last option has no value"
   done
   size=$(numfmt --from=iec "${size%iB}") || die 2 "--size is a size such as 4G"
-  for tool in fio jq nbdkit nbdcopy nbdinfo qemu-img qemu-nbd restic rsync; do
+  for tool in fio jq nbdkit nbdcopy nbdinfo qemu-img qemu-io qemu-nbd restic rsync; do
     type -P "$tool" >/dev/null || missing+=("$tool")
   done
   ((${#missing[@]} == 0)) || die 1 "missing programs: ${missing[*]}"
   mkdir -p "$work"
   trap 'bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log}' EXIT
   case $what in
-    full-backup | hash-backup | restore | nbd | continuous | many | endurance) "${what/-/_}" ;;
+    full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
     *) die 2 "there is no benchmark '$what'; see backstay bench" ;;
   esac
 }

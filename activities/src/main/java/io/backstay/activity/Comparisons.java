@@ -73,21 +73,25 @@ public final class Comparisons implements ComparisonActivities {
 
   private Done next(Twins twins, Done done) {
     List<Long> suspects = new ArrayList<>(done.suspects);
-    suspects.addAll(different(twins, done.offset, RANGES, done.offset == 0));
-    return new Done(done.offset + (long) RANGES * RANGE_BYTES, suspects);
+    Done more = compare(twins, done.offset, RANGES, done.offset == 0);
+    suspects.addAll(more.suspects);
+    return new Done(more.offset, suspects);
   }
 
   private List<Long> stillDifferent(Twins twins, List<Long> suspects, Runnable beat) {
     List<Long> still = new ArrayList<>();
     for (long offset : suspects) {
-      still.addAll(different(twins, offset, 1, false));
+      still.addAll(compare(twins, offset, 1, false).suspects);
       beat.run();
     }
     return still;
   }
 
-  /** Offsets of the ranges that differ although nobody has written to them. */
-  private List<Long> different(Twins twins, long offset, int ranges, boolean begin) {
+  /**
+   * Finds the ranges that differ although nobody has written to them, and skips the hole that
+   * follows them on both storages (rule G8).
+   */
+  private Done compare(Twins twins, long offset, int ranges, boolean begin) {
     var ask = new HashRanges(twins.volume(), offset, ranges, begin);
     var target = calls.ask(twins.target(), ask, RangeHashes.class);
     var standby = calls.ask(twins.standby(), ask, RangeHashes.class);
@@ -97,6 +101,8 @@ public final class Comparisons implements ComparisonActivities {
     for (int i = 0; i < common; i++)
       if ((written >>> i & 1) == 0 && !target.hashes().get(i).equals(standby.hashes().get(i)))
         different.add(offset + (long) i * RANGE_BYTES);
-    return different;
+    long zeroes = Math.min(target.zeroesUpTo(), standby.zeroesUpTo());
+    long end = offset + (long) ranges * RANGE_BYTES;
+    return new Done(Math.max(end, zeroes - zeroes % RANGE_BYTES), different);
   }
 }

@@ -87,7 +87,7 @@ final class MemoryServer {
       }
       case HashRanges hashed -> {
         requireVolume(hashed.volume());
-        yield new RangeHashes(List.of(Bytes.of(hash)), 0);
+        yield new RangeHashes(List.of(Bytes.of(hash)), 0, 0);
       }
       case Command.KeepSnapshot keep -> {
         points.keep(keep);

@@ -14,6 +14,7 @@ import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.StoredBlocks;
@@ -53,7 +54,7 @@ record StoredReads(
     if (pinned.isEmpty()) return none(wanted);
     try (DiffStore.Pin pin = pinned.get();
         BlockDevice device = pin.open(kept.get())) {
-      return blocks(wanted, device.sizeBytes(), device::read);
+      return new StoredBlocks(blocks(wanted, device.sizeBytes(), device::read), 0);
     }
   }
 
@@ -63,15 +64,27 @@ record StoredReads(
     List<Point> there = points.of(volume).points(wanted.gid(), 0, 1);
     if (there.isEmpty()) return none(wanted);
     try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
-      return blocks(wanted, image.sizeBytes(), image::readBlock);
+      return new StoredBlocks(
+          blocks(wanted, image.sizeBytes(), image::readBlock), zeroesUpTo(wanted, image));
+    }
+  }
+
+  private static long zeroesUpTo(ReadBlocks wanted, PointImage image) {
+    if (wanted.offsets().isEmpty()) return 0;
+    long end = wanted.offsets().getLast() + Payload.CHECKSUM_BLOCK;
+    if (end % ImageChunk.RANGE_BYTES != 0 || end >= image.sizeBytes()) return 0;
+    try {
+      return image.nextData(end);
+    } catch (IOException e) {
+      return 0;
     }
   }
 
   private static StoredBlocks none(ReadBlocks wanted) {
-    return new StoredBlocks(wanted.offsets().stream().map(_ -> NONE).toList());
+    return new StoredBlocks(wanted.offsets().stream().map(_ -> NONE).toList(), 0);
   }
 
-  private static StoredBlocks blocks(ReadBlocks wanted, long sizeBytes, Blocks from) {
+  private static List<Bytes> blocks(ReadBlocks wanted, long sizeBytes, Blocks from) {
     List<Bytes> all = new ArrayList<>();
     ByteBuffer buffer = BufferPool.aligned(Payload.CHECKSUM_BLOCK);
     for (long offset : wanted.offsets()) {
@@ -86,6 +99,6 @@ record StoredReads(
         all.add(NONE);
       }
     }
-    return new StoredBlocks(all);
+    return all;
   }
 }

@@ -103,6 +103,15 @@ public final class DiffLayer implements Closeable {
   }
 
   /**
+   * First byte at or after {@code offset} that the diffs do not discard or fill with zeroes.
+   *
+   * @param offset a multiple of 512
+   */
+  public long endOfZeroes(long offset) throws IOException {
+    return index.endOfZeroes(offset / LogLayout.SECTOR_BYTES) * LogLayout.SECTOR_BYTES;
+  }
+
+  /**
    * Finds the data of the diffs in a range.
    *
    * @param offset a multiple of 64 KiB

@@ -109,6 +109,19 @@ final class ExtentIndex implements Closeable {
     return Optional.empty();
   }
 
+  /** The first sector at or after {@code from} that is not in an extent of zeroes. */
+  long endOfZeroes(long from) throws IOException {
+    long at = from;
+    for (long page = pageOf(from); page < file.pages(); page++) {
+      List<Extent> extents = page(page);
+      for (Extent extent : extents.subList(first(extents, at), extents.size())) {
+        if (extent.at() > at || !(extent.content() instanceof Extent.Zeroes)) return at;
+        at = extent.end();
+      }
+    }
+    return at;
+  }
+
   /** The last page that begins at or before the address; 0 if there is none. */
   private long pageOf(long at) throws IOException {
     int fence = 0;

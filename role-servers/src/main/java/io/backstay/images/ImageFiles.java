@@ -120,15 +120,24 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
     ByteBuffer buffer = BufferPool.aligned(COPIED_BYTES);
     try (BlockDevice source = directory.openDevice(from);
         BlockDevice target = directory.createDevice(temporary, source.sizeBytes())) {
-      for (long at = 0; at < source.sizeBytes(); at += buffer.capacity()) {
+      for (long at = 0; (at = source.nextData(at)) < source.sizeBytes(); ) {
         int length = (int) Math.min(buffer.capacity(), source.sizeBytes() - at);
         source.read(at, buffer.clear().limit(length));
-        target.write(at, buffer.flip());
+        target.write(at, withoutEmptyPages(buffer.flip()));
+        at += length;
       }
       target.flush();
     }
     directory.rename(temporary, to);
     directory.sync();
+  }
+
+  /** Drops the pages of zeroes at the end, so that the copy is as sparse as its source. */
+  private static ByteBuffer withoutEmptyPages(ByteBuffer bytes) {
+    int used = bytes.limit();
+    while (used > 0 && bytes.get(used - 1) == 0) used--;
+    int pages = Math.ceilDiv(used, Slots.PAGE_BYTES);
+    return bytes.limit(Math.min(bytes.limit(), pages * Slots.PAGE_BYTES));
   }
 
   /**
@@ -146,11 +155,10 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
    */
   public static ImageFiles openToHeal(Directory directory, long serial, long sizeBytes)
       throws IOException {
-    long sumsBytes = Sidecar.sizeBytes(sizeBytes);
     Sidecar.Files sums =
         new Sidecar.Files(
-            openOrMake(directory, sums(serial), sumsBytes),
-            openOrMake(directory, copy(serial), sumsBytes));
+            openOrMake(directory, sums(serial), Sidecar.HEADER_BYTES),
+            openOrMake(directory, copy(serial), Sidecar.HEADER_BYTES));
     Sidecar sidecar = Sidecar.beginHealing(sums, sizeBytes);
     try {
       BlockDevice image = openOrMake(directory, raw(serial), sizeBytes);

@@ -9,12 +9,12 @@ import java.util.Optional;
 
 /** The image of a point, while it is read. */
 public interface PointImage extends RangeSource, Closeable {
-  /** Length of a search without an end: 1024 entries of a sidecar. */
-  long LOOK_BYTES = 1L << 30;
+  /** Length of a search without an end: four maps of a sidecar, or 8 MiB of version 1. */
+  long LOOK_BYTES = 64L << 30;
 
   /**
-   * Searches only a limited distance, so that the caller's work stays proportional to the size of
-   * the image, even if most of it is empty. So there may be no data at the returned position.
+   * Searches only a limited distance, so that the caller can report progress and be stopped. So
+   * there may be no data at the returned position.
    */
   @Override
   default long nextData(long offset) throws IOException {
@@ -23,7 +23,7 @@ public interface PointImage extends RangeSource, Closeable {
 
   /**
    * First multiple of 1 MiB at or after {@code offset} whose range may contain data; {@code end} if
-   * there is none before it. The cost depends only on the distance between the two.
+   * there is none before it. A range whose checksums are damaged may contain data.
    *
    * @param offset a multiple of 1 MiB
    */

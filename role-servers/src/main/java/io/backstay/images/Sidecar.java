@@ -10,25 +10,35 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * The checksums of an image. For each range of 1 MiB, they contain the list of 64 KiB blocks with
- * data, their CRC32C, and the hash that the source computed (rules L10, X9). File {@code
- * image-SERIAL.sums}; integers are little-endian. {@code image-SERIAL.sums-copy} has the same
- * content, and replaces damaged entries.
+ * The checksums of an image. For each range of 1 MiB, they record either that it is a hole, or its
+ * 64 KiB blocks with data, their CRC32C, and the hash that the source computed (rules L10, X9, G8).
+ * The sparse file {@code image-SERIAL.sums} has a header and one section for each 16 GiB of the
+ * image; integers are little-endian. {@code image-SERIAL.sums-copy} has the same content, and
+ * replaces damaged slots.
  *
  * <pre>
- *  off   size  field
- *    0      8  magic "BKSSUMS1"
+ *  off   size  header
+ *    0      8  magic "BKSSUMS2"
  *    8      8  size of the image in bytes
  *   16      4  range bytes, 1048576
  *   20      4  block bytes, 65536
  *   24      4  CRC32C of bytes 0 .. 23
  *   28   4068  zero
- * 4096  128*n  one entry for each range, in order
+ *
+ *  section:
+ *    0   4096  map: 32 slots of 128 bytes, each for 512 ranges
+ * 4096  128*n  one entry for each range, in order; n is 16384 except in the last section
+ *
+ *  slot of a map:
+ *    0      4  zero
+ *    4      4  CRC32C of 2^62 + first range / 512 (8 bytes) and the slot without this field
+ *    8     64  bit i: range i is a hole, and its entry is ignored
+ *   72     56  zero
  *
  *  entry:
  *    0      4  bit i: block i holds data; 0: the range is all zero
@@ -38,28 +48,24 @@ import java.util.zip.CRC32C;
  *   88     40  zero
  * </pre>
  *
- * <p>Ranges of zeroes have an entry, too. So a lost or misplaced entry counts as damage and not as
- * zeroes.
+ * <p>The entries of holes are not written, so they take no space. A range is zero only if a valid
+ * slot or entry says so: a lost, zeroed or misplaced page counts as damage and never as a hole.
+ *
+ * <p>Version 1, "BKSSUMS1", has no maps and an entry for every range. It is still read and updated.
  */
 public final class Sidecar implements Closeable {
   static final int HEADER_BYTES = 4096;
-  static final int ENTRY_BYTES = 128;
-  private static final int PAGE_BYTES = 4096;
 
-  /** Number of entries that are read together: 128 KiB of memory. */
-  private static final int ENTRIES_AT_ONCE = 1024;
-
-  private static final long MAGIC = 0x31_53_4d_55_53_53_4b_42L;
-
-  /**
-   * Size of one direct IO. Pages are copied to the heap, because there are many short-lived ones.
-   */
-  private static final int PASSING_BYTES = 64 << 10;
+  /** Most entries that are read together: 16 KiB. */
+  static final int ENTRIES_MAX = 128;
 
   private final Files files;
+  private final SidecarFormat format;
   private final long imageBytes;
   private final Guard lock = new Guard();
-  private final ByteBuffer passing = BufferPool.aligned(PASSING_BYTES);
+
+  /** For direct IO. Pages are copied to the heap, because there are many short-lived ones. */
+  private final ByteBuffer passing = BufferPool.aligned(ENTRIES_MAX * Slots.SLOT_BYTES);
 
   /** Both files are written, first this one and then the copy. */
   record Files(BlockDevice first, BlockDevice copy) {
@@ -68,34 +74,139 @@ public final class Sidecar implements Closeable {
     }
   }
 
-  private Sidecar(Files files, long imageBytes) {
+  private Sidecar(Files files, SidecarFormat format, long imageBytes) {
     this.files = files;
+    this.format = format;
     this.imageBytes = imageBytes;
   }
 
   /** The checksums of one range. {@code dataBlocks} is 0 for a range of zeroes. */
-  @SuppressWarnings("ArrayRecordComponent")
-  public // never compared, never shared
-  record Entry(int dataBlocks, int[] checksums, Bytes sourceHash) {}
+  @SuppressWarnings("ArrayRecordComponent") // never compared, never shared
+  public record Entry(int dataBlocks, int[] checksums, Bytes sourceHash) {
+    /** Its hash matches that of no range. */
+    public static final Entry EMPTY =
+        new Entry(0, new int[0], Bytes.of(new byte[ImageChunk.HASH_BYTES]));
 
+    private static final int CHECKSUMS_AT = 8;
+    private static final int HASH_AT = 72;
+
+    /**
+     * @throws SidecarDamagedException if the entry's own checksum is wrong
+     */
+    static Entry of(Slots entries, long range) throws SidecarDamagedException {
+      if (!entries.isValid(range))
+        throw new SidecarDamagedException("the checksum of its sidecar entry is wrong");
+      ByteBuffer slot = entries.slot(range);
+      int dataBlocks = slot.getInt(0);
+      if (dataBlocks == 0) return EMPTY;
+      int[] checksums = new int[Integer.bitCount(dataBlocks)];
+      for (int i = 0, next = 0; next < checksums.length; i++)
+        if ((dataBlocks >>> i & 1) == 1) checksums[next++] = slot.getInt(CHECKSUMS_AT + 4 * i);
+      byte[] hash = new byte[ImageChunk.HASH_BYTES];
+      slot.get(HASH_AT, hash);
+      return new Entry(dataBlocks, checksums, Bytes.of(hash));
+    }
+
+    static void put(Slots entries, long range, ImageChunk chunk, int[] checksums) {
+      ByteBuffer slot = entries.cleared(range).putInt(0, chunk.dataBlocks());
+      for (int i = 0, next = 0; i < ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK; i++)
+        if ((chunk.dataBlocks() >>> i & 1) == 1)
+          slot.putInt(CHECKSUMS_AT + 4 * i, checksums[next++]);
+      slot.put(HASH_AT, chunk.sourceHash().toArray());
+      entries.seal(range);
+    }
+
+    static void putZeroes(Slots entries, long range) {
+      entries.cleared(range);
+      entries.seal(range);
+    }
+  }
+
+  /** Size of the files of a new image. */
   static long sizeBytes(long imageBytes) {
-    long entries = (imageBytes + ImageChunk.RANGE_BYTES - 1) / ImageChunk.RANGE_BYTES;
-    return HEADER_BYTES + (entries * ENTRY_BYTES + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    return SidecarFormat.V2.fileBytes(imageBytes);
   }
 
   /** Writes the header to files that consist of {@link #sizeBytes} zeroes. */
   static Sidecar format(Files files, long imageBytes) throws IOException {
-    for (BlockDevice device : files.both()) writeHeader(device, imageBytes);
-    return new Sidecar(files, imageBytes);
+    Sidecar sidecar = new Sidecar(files, SidecarFormat.V2, imageBytes);
+    sidecar.grow(imageBytes);
+    return sidecar;
   }
 
-  /** Until {@link #endHealing}, there is no header, so the image counts as lost. */
+  /**
+   * @param files both checked by {@link #requireWhole}
+   * @param grownBytes the size that it may have instead during an apply
+   * @throws CorruptImageException if it is not the sidecar of an image of that size
+   */
+  static Sidecar open(Files files, long imageBytes, long grownBytes) throws IOException {
+    ByteBuffer header = requireWhole(files.first(), imageBytes, grownBytes);
+    return new Sidecar(files, SidecarFormat.of(header.getLong(0)).orElseThrow(), header.getLong(8));
+  }
+
+  /** Checks the header of the file, but not its entries, and returns it. */
+  static ByteBuffer requireWhole(BlockDevice device, long imageBytes, long grownBytes)
+      throws IOException {
+    ByteBuffer header = header(device);
+    Optional<SidecarFormat> format = SidecarFormat.of(header.getLong(0));
+    long expected = format.orElse(SidecarFormat.V1).fileBytes(imageBytes);
+    if (device.sizeBytes() < expected)
+      throw new CorruptImageException(
+          0, "%s has %d bytes, expected %d".formatted(device, device.sizeBytes(), expected));
+    if (format.isEmpty()
+        || header.getInt(24) != crc(header.slice(0, 24))
+        || header.getLong(8) != imageBytes && header.getLong(8) != grownBytes
+        || header.getInt(16) != ImageChunk.RANGE_BYTES
+        || header.getInt(20) != Payload.CHECKSUM_BLOCK) {
+      throw new CorruptImageException(
+          0,
+          "the header of %s is damaged: magic %016x, image of %d bytes, expected %016x and %d"
+              .formatted(
+                  device,
+                  header.getLong(0),
+                  header.getLong(8),
+                  format.orElse(SidecarFormat.V2).magic,
+                  imageBytes));
+    }
+    return header;
+  }
+
+  /** All zero if the file is too short. */
+  private static ByteBuffer header(BlockDevice device) throws IOException {
+    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    if (device.sizeBytes() >= HEADER_BYTES) device.read(0, header);
+    return header;
+  }
+
+  /**
+   * Until {@link #endHealing}, the header has only its magic, so the image counts as lost.
+   *
+   * @param files at least as long as the header
+   */
   static Sidecar beginHealing(Files files, long imageBytes) throws IOException {
+    Sidecar sidecar = new Sidecar(files, formatOfRemains(files, imageBytes), imageBytes);
     for (BlockDevice device : files.both()) {
-      device.write(0, BufferPool.aligned(HEADER_BYTES));
+      ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+      device.write(0, header.putLong(0, sidecar.format.magic));
       device.flush();
     }
-    return new Sidecar(files, imageBytes);
+    sidecar.makeRoom(imageBytes);
+    return sidecar;
+  }
+
+  /**
+   * The version in which the remaining entries were written. A wrong guess only loses them, because
+   * no entry is valid in the place of another.
+   */
+  private static SidecarFormat formatOfRemains(Files files, long imageBytes) throws IOException {
+    for (BlockDevice device : files.both()) {
+      Optional<SidecarFormat> named = SidecarFormat.of(header(device).getLong(0));
+      if (named.isPresent()) return named.get();
+    }
+    long oldBytes = SidecarFormat.V1.fileBytes(imageBytes);
+    return files.both().stream().anyMatch(device -> device.sizeBytes() == oldBytes)
+        ? SidecarFormat.V1
+        : SidecarFormat.V2;
   }
 
   /** Called when all entries are right. Durable when this returns. */
@@ -105,216 +216,101 @@ public final class Sidecar implements Closeable {
     flush();
   }
 
-  private static void writeHeader(BlockDevice device, long imageBytes) throws IOException {
-    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    header
-        .putLong(MAGIC)
-        .putLong(imageBytes)
-        .putInt(ImageChunk.RANGE_BYTES)
-        .putInt(Payload.CHECKSUM_BLOCK);
-    header.putInt(crc(header.slice(0, 24)));
-    device.write(0, header.clear());
-  }
-
   /** Extends the files for the entries of a larger image. Durable after a flush. */
   public void makeRoom(long newImageBytes) throws IOException {
+    long fileBytes = format.fileBytes(newImageBytes);
     for (BlockDevice device : files.both())
-      if (device.remeasure() < sizeBytes(newImageBytes)) device.extend(sizeBytes(newImageBytes));
+      if (device.remeasure() < fileBytes) device.extend(fileBytes);
   }
 
   /** Changes the recorded size of the image to a larger one. Durable after a flush. */
   public void grow(long newImageBytes) throws IOException {
-    for (BlockDevice device : files.both()) writeHeader(device, newImageBytes);
+    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    header
+        .putLong(format.magic)
+        .putLong(newImageBytes)
+        .putInt(ImageChunk.RANGE_BYTES)
+        .putInt(Payload.CHECKSUM_BLOCK);
+    header.putInt(crc(header.slice(0, 24)));
+    for (BlockDevice device : files.both()) device.write(0, header.clear());
   }
 
   /** Size of the blocks with data, from the entries of an image of this size. */
   public long storedBytes(long ofImageBytes) throws IOException {
-    long stored = 0;
-    long ranges = (ofImageBytes + ImageChunk.RANGE_BYTES - 1) / ImageChunk.RANGE_BYTES;
-    for (long first = 0; first < ranges; first += ENTRIES_AT_ONCE) {
-      int count = (int) Math.min(ENTRIES_AT_ONCE, ranges - first);
-      Page page = read(first, count);
-      for (long range = first; range < first + count; range++)
-        stored += (long) Integer.bitCount(page.get(range).dataBlocks()) * Payload.CHECKSUM_BLOCK;
-    }
-    return stored;
+    long ranges = SidecarFormat.ranges(ofImageBytes);
+    SidecarReading entries = new SidecarReading(this, ranges);
+    long blocks = 0;
+    for (long range = 0; (range = entries.nextData(range, ranges)) < ranges; range++)
+      blocks += Integer.bitCount(entries.get(range).dataBlocks());
+    return blocks * Payload.CHECKSUM_BLOCK;
+  }
+
+  boolean hasMaps() {
+    return format.hasMaps();
+  }
+
+  /** The map of the section that contains this range. In version 1, it records no holes. */
+  HoleMap readMap(long range) throws IOException {
+    long first = HoleMap.firstSlot(range);
+    return new HoleMap(
+        hasMaps()
+            ? read(format.mapPosition(range), first, Slots.IN_PAGE)
+            : new Slots(first, new byte[Slots.PAGE_BYTES]));
   }
 
   /**
-   * @throws CorruptImageException if it is not the sidecar of an image of that size
-   */
-  static Sidecar open(Files files, long imageBytes) throws IOException {
-    return open(files, imageBytes, imageBytes);
-  }
-
-  /**
-   * @param files both checked by {@link #requireWhole}
-   * @param grownBytes the size that it may have instead during an apply
-   */
-  static Sidecar open(Files files, long imageBytes, long grownBytes) throws IOException {
-    return new Sidecar(files, requireWhole(files.first(), imageBytes, grownBytes));
-  }
-
-  /**
-   * Checks the header of the file, but not its entries.
+   * Reads the pages with the entries of at most {@link #ENTRIES_MAX} ranges of one section.
    *
-   * @return size of the image
+   * @param first the first range of a page
    */
-  static long requireWhole(BlockDevice device, long imageBytes, long grownBytes)
-      throws IOException {
-    if (device.sizeBytes() < sizeBytes(imageBytes))
-      throw new CorruptImageException(
-          0,
-          "%s has %d bytes, expected %d"
-              .formatted(device, device.sizeBytes(), sizeBytes(imageBytes)));
-    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    device.read(0, header);
-    if (header.getLong(0) != MAGIC
-        || header.getInt(24) != crc(header.slice(0, 24))
-        || header.getLong(8) != imageBytes && header.getLong(8) != grownBytes
-        || header.getInt(16) != ImageChunk.RANGE_BYTES
-        || header.getInt(20) != Payload.CHECKSUM_BLOCK) {
-      throw new CorruptImageException(
-          0,
-          "the header of %s is damaged: magic %016x, image of %d bytes, expected %016x and %d"
-              .formatted(device, header.getLong(0), header.getLong(8), MAGIC, imageBytes));
+  Slots readEntries(long first, long end) throws IOException {
+    return read(format.entryPosition(first), first, (int) (end - first));
+  }
+
+  /** Damaged slots of the first file are replaced by those of the copy. */
+  private Slots read(long position, long first, int count) throws IOException {
+    int bytes = Math.ceilDiv(count, Slots.IN_PAGE) * Slots.PAGE_BYTES;
+    Slots slots = new Slots(first, read(files.first(), position, bytes));
+    for (long number = first; number < first + count; number++) {
+      if (slots.isValid(number)) continue;
+      slots.repairFrom(new Slots(first, read(files.copy(), position, bytes)));
+      break;
     }
-    return header.getLong(8);
+    return slots;
   }
 
-  public long imageBytes() {
-    return imageBytes;
-  }
-
-  /**
-   * Reads the pages with the entries of ranges {@code first .. first + count - 1}. Damaged entries
-   * of the first file are replaced by those of the copy.
-   */
-  Page read(long first, int count) throws IOException {
-    Page page = read(files.first(), first, count);
-    Page copy = null;
-    for (long range = first; range < first + count; range++) {
-      if (page.isRight(range)) continue;
-      if (copy == null) copy = read(files.copy(), first, count);
-      if (copy.isRight(range)) page.take(range, copy);
-    }
-    return page;
-  }
-
-  private Page read(BlockDevice device, long first, int count) throws IOException {
-    long from = position(first) / PAGE_BYTES * PAGE_BYTES;
-    long end = (position(first + count) + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-    ByteBuffer bytes = ByteBuffer.allocate((int) (end - from)).order(ByteOrder.LITTLE_ENDIAN);
+  private byte[] read(BlockDevice device, long position, int bytes) throws IOException {
+    byte[] content = new byte[bytes];
     try (var _ = lock.hold()) {
-      for (ByteBuffer piece : pieces(bytes)) {
-        device.read(from + piece.position(), passing.clear().limit(piece.remaining()));
-        piece.put(passing.flip());
-      }
+      device.read(position, passing.clear().limit(bytes));
+      passing.get(0, content);
     }
-    return new Page(from, bytes);
+    return content;
   }
 
-  void write(Page page) throws IOException {
+  void write(Slots entries) throws IOException {
+    write(format.entryPosition(entries.first()), entries.content());
+  }
+
+  void write(HoleMap map) throws IOException {
+    if (hasMaps()) write(format.mapPosition(map.first()), map.content());
+  }
+
+  private void write(long position, byte[] content) throws IOException {
     try (var _ = lock.hold()) {
-      for (BlockDevice device : files.both()) {
-        for (ByteBuffer piece : pieces(page.bytes)) {
-          long at = page.from + piece.position();
-          device.write(at, passing.clear().put(piece).flip());
-        }
-      }
+      for (BlockDevice device : files.both())
+        device.write(position, passing.clear().put(content).flip());
     }
-  }
-
-  private static List<ByteBuffer> pieces(ByteBuffer bytes) {
-    List<ByteBuffer> pieces = new ArrayList<>();
-    for (int at = 0; at < bytes.capacity(); at += PASSING_BYTES)
-      pieces.add(
-          bytes.duplicate().limit(Math.min(bytes.capacity(), at + PASSING_BYTES)).position(at));
-    return pieces;
   }
 
   public void flush() throws IOException {
     for (BlockDevice device : files.both()) device.flush();
   }
 
-  private static long position(long range) {
-    return HEADER_BYTES + range * ENTRY_BYTES;
-  }
-
   @Override
   public void close() throws IOException {
     try (BlockDevice copy = files.copy()) {
       files.first().close();
-    }
-  }
-
-  /** Some complete pages of entries in memory. Not thread-safe. */
-  public static final class Page {
-    private final long from;
-    private final ByteBuffer bytes;
-
-    private Page(long from, ByteBuffer bytes) {
-      this.from = from;
-      this.bytes = bytes;
-    }
-
-    private int at(long range) {
-      return (int) (position(range) - from);
-    }
-
-    public void put(long range, ImageChunk chunk, int[] checksums) {
-      int at = at(range);
-      clear(at);
-      bytes.putInt(at, chunk.dataBlocks());
-      for (int i = 0, next = 0; i < ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK; i++) {
-        if ((chunk.dataBlocks() >>> i & 1) == 1) bytes.putInt(at + 8 + 4 * i, checksums[next++]);
-      }
-      bytes.put(at + 72, chunk.sourceHash().toArray());
-      bytes.putInt(at + 4, entryCrc(range));
-    }
-
-    public void putZeroes(long range) {
-      clear(at(range));
-      bytes.putInt(at(range) + 4, entryCrc(range));
-    }
-
-    private void clear(int at) {
-      for (int i = 0; i < ENTRY_BYTES; i += Long.BYTES) bytes.putLong(at + i, 0);
-    }
-
-    boolean isRight(long range) {
-      return bytes.getInt(at(range) + 4) == entryCrc(range);
-    }
-
-    private void take(long range, Page from) {
-      bytes.put(at(range), from.bytes, at(range), ENTRY_BYTES);
-    }
-
-    /**
-     * @throws SidecarDamagedException if the entry's own checksum is wrong
-     */
-    public Entry get(long range) throws SidecarDamagedException {
-      int at = at(range);
-      int dataBlocks = bytes.getInt(at);
-      if (!isRight(range)) {
-        throw new SidecarDamagedException("the checksum of its sidecar entry is wrong");
-      }
-      int[] checksums = new int[Integer.bitCount(dataBlocks)];
-      for (int i = 0, next = 0; next < checksums.length; i++) {
-        if ((dataBlocks >>> i & 1) == 1) checksums[next++] = bytes.getInt(at + 8 + 4 * i);
-      }
-      byte[] hash = new byte[ImageChunk.HASH_BYTES];
-      bytes.get(at + 72, hash);
-      return new Entry(dataBlocks, checksums, Bytes.of(hash));
-    }
-
-    private int entryCrc(long range) {
-      int at = at(range);
-      CRC32C crc = new CRC32C();
-      crc.update(ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(0, range));
-      crc.update(bytes.slice(at, 4));
-      crc.update(bytes.slice(at + 8, ENTRY_BYTES - 8));
-      return (int) crc.getValue();
     }
   }
 

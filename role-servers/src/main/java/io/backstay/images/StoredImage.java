@@ -6,31 +6,23 @@ import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.LinkedHashMap;
 import java.util.Optional;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Reads the ranges of a stored image. It reads only blocks with data and compares each with its
  * stored checksum before it returns them.
  */
 public final class StoredImage implements PointImage {
-  /** Entries of the sidecar that are read together: 16 KiB. */
-  private static final int WINDOW = 128;
-
-  /** Number of cached windows, enough for 4 GiB of the image. */
-  private static final int WINDOWS = 32;
+  private static final byte[] ZEROES = new byte[Payload.CHECKSUM_BLOCK];
 
   private final ImageFiles files;
   private final long sizeBytes;
-  private final ReentrantLock lock = new ReentrantLock();
-
-  /** Cached windows by number; the last used one is at the end. */
-  private final LinkedHashMap<Long, Sidecar.Page> windows = new LinkedHashMap<>(16, 0.75f, true);
+  private final SidecarReading entries;
 
   public StoredImage(ImageFiles files) {
     this.files = files;
     this.sizeBytes = files.sizeBytes();
+    this.entries = new SidecarReading(files.sidecar(), SidecarFormat.ranges(sizeBytes));
   }
 
   @Override
@@ -40,10 +32,9 @@ public final class StoredImage implements PointImage {
 
   @Override
   public long nextData(long offset, long end) throws IOException {
-    for (long at = offset; at < end; at += ImageChunk.RANGE_BYTES) {
-      if (entry(at / ImageChunk.RANGE_BYTES).dataBlocks() != 0) return at;
-    }
-    return end;
+    if (offset >= end) return end;
+    long range = entries.nextData(offset / ImageChunk.RANGE_BYTES, SidecarFormat.ranges(end));
+    return Math.min(end, range * ImageChunk.RANGE_BYTES);
   }
 
   @Override
@@ -150,8 +141,8 @@ public final class StoredImage implements PointImage {
   }
 
   private static void zero(ByteBuffer bytes, int from, int to) {
-    for (int at = bytes.position() + from; at < bytes.position() + to; at++)
-      bytes.put(at, (byte) 0);
+    for (int at = from; at < to; at += ZEROES.length)
+      bytes.put(bytes.position() + at, ZEROES, 0, Math.min(ZEROES.length, to - at));
   }
 
   private void readBlocks(ImageChunk chunk, ByteBuffer into) throws IOException {
@@ -177,39 +168,12 @@ public final class StoredImage implements PointImage {
     }
   }
 
-  private long ranges() {
-    return (sizeBytes() + ImageChunk.RANGE_BYTES - 1) / ImageChunk.RANGE_BYTES;
-  }
-
   private Sidecar.Entry entry(long range) throws IOException {
-    lock.lock();
     try {
-      return windowOf(range).get(range);
-    } catch (SidecarDamagedException once) {
-      // An apply may have changed it during the read.
-      windows.remove(range / WINDOW);
-      return entryAgain(range);
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private Sidecar.Entry entryAgain(long range) throws IOException {
-    try {
-      return windowOf(range).get(range);
+      return entries.get(range);
     } catch (SidecarDamagedException e) {
       throw new CorruptImageException(range * ImageChunk.RANGE_BYTES, e.getMessage());
     }
-  }
-
-  private Sidecar.Page windowOf(long range) throws IOException {
-    Sidecar.Page known = windows.get(range / WINDOW);
-    if (known != null) return known;
-    long first = range / WINDOW * WINDOW;
-    Sidecar.Page read = files.sidecar().read(first, (int) Math.min(WINDOW, ranges() - first));
-    windows.put(range / WINDOW, read);
-    if (windows.size() > WINDOWS) windows.pollFirstEntry();
-    return read;
   }
 
   @Override

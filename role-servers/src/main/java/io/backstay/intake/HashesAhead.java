@@ -20,6 +20,7 @@ import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +29,11 @@ import org.slf4j.LoggerFactory;
  * Sends the hashes of the stored ranges to the sender of an image, so that it sends only ranges
  * that differ (rules X5, H4). Ranges with damaged data or checksums have no hash.
  *
- * <p>The hash of a range is sent before that range is overwritten. Hashes are sent at most {@link
- * #LEAD_BYTES} ahead, because the sender must store them.
+ * <p>Holes are left out (rule G8). That only makes the sender send what it has there. The sender
+ * reports its own holes in any case, so neither side's holes can hide a change.
+ *
+ * <p>The hash of a range is sent before that range is overwritten by data. At most {@link
+ * #MESSAGES_AHEAD} messages are ahead of the sender, because it must store them.
  */
 final class HashesAhead implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HashesAhead.class);
@@ -37,7 +41,7 @@ final class HashesAhead implements AutoCloseable {
   /** Hashes in one message. */
   private static final int RANGES_AT_ONCE = 64;
 
-  private static final long LEAD_BYTES = 16L << 30;
+  private static final int MESSAGES_AHEAD = 256;
   private static final Duration LOOK = Duration.ofSeconds(1);
 
   private static final int BLOCKS = ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK;
@@ -138,16 +142,45 @@ final class HashesAhead implements AutoCloseable {
   private void run(long from, long below) {
     try {
       long step = (long) RANGES_AT_ONCE * ImageChunk.RANGE_BYTES;
-      for (long at = from; at < below && !closed; at += step) {
-        while (at - position > LEAD_BYTES && !closed) moved.await(LOOK);
-        channel.send(Frame.of(hashes(at, Math.min(at + step, below))));
+      ArrayDeque<Long> ends = new ArrayDeque<>();
+      for (long at = from; at < below && !closed; ) {
+        long data = nextData(at, below);
+        if (data > at) {
+          at = data;
+        } else {
+          long end = Math.min(at + step, below);
+          channel.send(Frame.of(hashes(at, end)));
+          ends.add(end);
+          awaitSender(ends);
+          at = end;
+        }
+        at = Math.max(at, position);
       }
+      boolean endsWithHole = ends.isEmpty() || ends.getLast() < below;
+      if (endsWithHole && !closed) channel.send(Frame.of(hashes(below, below)));
     } catch (IOException | RuntimeException e) {
       LOG.info("the comparison with the stored data ended: {}", e.toString());
       channel.close();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  private long nextData(long at, long below) throws IOException {
+    try {
+      return image.nextData(at, Math.min(below, at + PointImage.LOOK_BYTES));
+    } catch (CorruptImageException e) {
+      return at;
+    }
+  }
+
+  /**
+   * @param ends of the messages that the sender may still need
+   */
+  private void awaitSender(ArrayDeque<Long> ends) throws InterruptedException {
+    if (ends.size() < MESSAGES_AHEAD) return;
+    long oldest = ends.remove();
+    while (position < oldest && !closed) moved.await(LOOK);
   }
 
   private Message.ImageHashes hashes(long from, long end) throws IOException, InterruptedException {
@@ -165,6 +198,8 @@ final class HashesAhead implements AutoCloseable {
 
   private Sidecar.Entry range(long at) throws IOException, InterruptedException {
     try {
+      if (image.nextData(at, Math.min(image.sizeBytes(), at + ImageChunk.RANGE_BYTES)) > at)
+        return Sidecar.Entry.EMPTY;
       if (evidence == Evidence.STORED) {
         Optional<Sidecar.Entry> stored = image.stored(at);
         if (stored.isPresent()) return stored.get();
@@ -178,17 +213,12 @@ final class HashesAhead implements AutoCloseable {
                 RangeHash.of(data.chunk(), payload.bytes()));
           }
         }
-        case Range.Zeroes zeroes ->
-            empty(RangeHash.of(ByteBuffer.allocate((int) zeroes.lengthBytes())));
+        case Range.Zeroes _ -> Sidecar.Entry.EMPTY;
         case Range.Kept kept -> throw new IllegalStateException("a stored image has " + kept);
       };
     } catch (CorruptImageException e) {
-      return empty(Bytes.of(new byte[ImageChunk.HASH_BYTES]));
+      return Sidecar.Entry.EMPTY;
     }
-  }
-
-  private static Sidecar.Entry empty(Bytes hash) {
-    return new Sidecar.Entry(0, new int[0], hash);
   }
 
   @Override

@@ -85,25 +85,20 @@ public final class ImageSink implements RangeSink {
   public void makeDurable(long upTo) throws IOException {
     files.image().flush();
     Map<Long, Written> complete = unrecorded.headMap(ranges(upTo));
-    try (SidecarWriting entries =
-        new SidecarWriting(files.sidecar(), files.sidecar().imageBytes())) {
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
       for (Map.Entry<Long, Written> written : complete.entrySet()) {
         switch (written.getValue()) {
           case Written.Chunk(ImageChunk chunk, int[] checksums) -> {
-            entries.at(written.getKey()).put(written.getKey(), chunk, checksums);
+            entries.put(written.getKey(), chunk, checksums);
             storedBytes += chunk.payloadBytes();
           }
           case Written.Kept(long ranges) -> {
             for (long range = written.getKey(); range < written.getKey() + ranges; range++) {
-              int blocks = entries.at(range).get(range).dataBlocks();
-              storedBytes += (long) Integer.bitCount(blocks) * Payload.CHECKSUM_BLOCK;
+              storedBytes += (long) entries.keep(range) * Payload.CHECKSUM_BLOCK;
             }
           }
-          case Written.Zeroes(long ranges) -> {
-            for (long range = written.getKey(); range < written.getKey() + ranges; range++) {
-              entries.at(range).putZeroes(range);
-            }
-          }
+          case Written.Zeroes(long ranges) ->
+              entries.putHoles(written.getKey(), written.getKey() + ranges);
         }
       }
     }

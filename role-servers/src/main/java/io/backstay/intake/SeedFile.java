@@ -15,8 +15,8 @@ import io.backstay.transfer.RangeSink;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * A file or device on this node that already contains most of an image, such as a point that was
@@ -35,7 +35,7 @@ final class SeedFile implements PointImage {
   private final BufferPool pool = new BufferPool(1, ImageChunk.RANGE_BYTES);
 
   /** The hashes that were sent, until the sender answers that its ranges are the same. */
-  private final Map<Long, Bytes> told = new ConcurrentHashMap<>();
+  private final NavigableMap<Long, Bytes> told = new ConcurrentSkipListMap<>();
 
   private SeedFile(String path, BlockDevice device, long sizeBytes) {
     this.path = path;
@@ -90,6 +90,7 @@ final class SeedFile implements PointImage {
 
       @Override
       public void zero(long offset, long lengthBytes) throws IOException {
+        told.headMap(offset + lengthBytes).clear();
         image.zero(offset, lengthBytes);
       }
 

@@ -16,9 +16,6 @@ import java.util.concurrent.ExecutionException;
  * waited for.
  */
 final class LiveImage implements BlockDevice {
-  /** Length for which the tail is searched at once. */
-  private static final long LOOK_BYTES = 64L << 20;
-
   private final LoggedVolume volume;
   private final VolumeReads reads;
   private final Tail tail;
@@ -69,13 +66,9 @@ final class LiveImage implements BlockDevice {
 
   @Override
   public long nextData(long offset) throws IOException {
-    for (long at = offset; at < sizeBytes(); ) {
-      long end = Math.min(sizeBytes(), at + LOOK_BYTES);
-      long next = reads.nextData(at, end);
-      if (next < end) return next - next % alignmentBytes;
-      at = end;
-    }
-    return sizeBytes();
+    long end = sizeBytes();
+    long next = offset < end ? reads.nextData(offset, end) : end;
+    return next < end ? next - next % alignmentBytes : end;
   }
 
   @Override

@@ -152,6 +152,21 @@ final class Overlay {
   }
 
   /**
+   * The first position in {@code [start, end)} with data of a write; {@code end} if there is none.
+   * However long the range is, this looks at no more regions than the tail has.
+   */
+  long nextWrite(long start, long end) {
+    long[] first = {end};
+    Pieces writes =
+        (from, _, entry) -> {
+          if (entry.kind() == Entry.Kind.WRITE) first[0] = Math.min(first[0], from);
+        };
+    if (region(end - start) < regions.size()) pieces(start, end, writes);
+    else for (Region region : regions.values()) region.pieces(start, end, writes);
+    return first[0];
+  }
+
+  /**
    * Copies the parts of a range that are in the tail.
    *
    * @param into its position is the begin of the range, and does not change

@@ -230,6 +230,11 @@ final class Tail {
     });
   }
 
+  /** As {@link Overlay#nextWrite}. */
+  long nextWrite(long start, long end) {
+    return locked(() -> overlay.nextWrite(start, end));
+  }
+
   // ---- the log writer
 
   WriteUrgency demand() {

@@ -114,13 +114,10 @@ final class VolumeReads {
    * The first position in {@code [from, to)} that may contain data; {@code to} if there is none.
    */
   long nextData(long from, long to) throws IOException {
-    long[] written = {to};
-    tail.pieces(
-        from,
-        to,
-        (start, _, entry) -> {
-          if (entry.kind() == Entry.Kind.WRITE) written[0] = Math.min(written[0], start);
-        });
-    return Math.min(written[0], Math.max(from, data.nextData(from)));
+    long onDevice = Math.clamp(data.nextData(from), from, to);
+    if (onDevice == from) return from;
+    // The device is asked again, because a write may have moved there from the tail meanwhile.
+    long inTail = tail.nextWrite(from, onDevice);
+    return Math.clamp(data.nextData(from), from, inTail);
   }
 }

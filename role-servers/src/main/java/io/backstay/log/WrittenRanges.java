@@ -23,6 +23,19 @@ public final class WrittenRanges {
     return word < now.length() && (now.get(word) >>> range & 1) == 1;
   }
 
+  /** The first noted range in {@code [first, end)}; {@code end} if there is none. */
+  public long nextWritten(long first, long end) {
+    AtomicLongArray now = noted;
+    long mask = -1L << first;
+    for (long word = first / Long.SIZE; word * Long.SIZE < end; word++, mask = -1) {
+      // Writes to a part by which the volume has grown are not noted.
+      if (word >= now.length()) return Math.max(first, word * Long.SIZE);
+      long bits = now.get((int) word) & mask;
+      if (bits != 0) return Math.min(end, word * Long.SIZE + Long.numberOfTrailingZeros(bits));
+    }
+    return end;
+  }
+
   void note(long range) {
     AtomicLongArray now = noted;
     int word = (int) (range / Long.SIZE);

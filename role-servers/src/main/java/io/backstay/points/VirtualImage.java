@@ -49,14 +49,27 @@ final class VirtualImage implements PointImage {
   @Override
   public long nextData(long offset, long end) throws IOException {
     try {
-      long held = Math.min(end, diffs.nextHeld(offset).orElse(end));
-      long endOfImage = Math.min(held, image.sizeBytes());
-      long stored = image.nextData(offset, endOfImage);
-      long data = stored < endOfImage ? stored : held;
-      return data == end ? end : Math.max(offset, data - data % ImageChunk.RANGE_BYTES);
+      for (long at = offset; ; ) {
+        at = nextTouched(at, end);
+        if (at == end) return end;
+        // A discard of a whole file system is one extent in a diff (rule G8).
+        long zeroes = diffs.endOfZeroes(at);
+        if (zeroes >= end) return end;
+        if (zeroes < at + ImageChunk.RANGE_BYTES) return at;
+        at = zeroes - zeroes % ImageChunk.RANGE_BYTES;
+      }
     } catch (DamagedDiffException e) {
       throw new CorruptImageException(offset, e.getMessage());
     }
+  }
+
+  /** The first range that has data in the image or is in a diff. */
+  private long nextTouched(long offset, long end) throws IOException {
+    long held = Math.min(end, diffs.nextHeld(offset).orElse(end));
+    long endOfImage = Math.min(held, image.sizeBytes());
+    long stored = image.nextData(offset, endOfImage);
+    long data = stored < endOfImage ? stored : held;
+    return data == end ? end : Math.max(offset, data - data % ImageChunk.RANGE_BYTES);
   }
 
   @Override

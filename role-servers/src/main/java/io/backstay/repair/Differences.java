@@ -1,6 +1,8 @@
 package io.backstay.repair;
 
+import io.backstay.model.Bytes;
 import io.backstay.transfer.RangeHash;
+import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.SourceHashes;
 import java.nio.ByteBuffer;
 import java.util.TreeSet;
@@ -9,6 +11,8 @@ import java.util.stream.Collectors;
 /** Finds the blocks of 4 KiB in which a point and the source differ. */
 final class Differences {
   private static final int NAMED_MAX = 5;
+  private static final Bytes HASH_OF_ZEROES =
+      RangeHash.of(ByteBuffer.allocate(ImageChunk.RANGE_BYTES));
 
   private final TreeSet<Long> first = new TreeSet<>();
   private long pieces;
@@ -28,6 +32,11 @@ final class Differences {
     }
     // Two different blocks may have the same checksum. Then only the range is known.
     if (!found) add(offset);
+  }
+
+  void compareZeroes(long offset, int lengthBytes, SourceHashes.Hashed source) {
+    if (lengthBytes == ImageChunk.RANGE_BYTES && source.hash().equals(HASH_OF_ZEROES)) return;
+    compare(offset, ByteBuffer.allocate(lengthBytes), source);
   }
 
   private synchronized void add(long offset) {

@@ -52,12 +52,19 @@ import org.slf4j.LoggerFactory;
 final class HealRun {
   private static final Logger LOG = LoggerFactory.getLogger(HealRun.class);
 
+  /** Maximum number of damaged places that are listed. */
+  private static final int NAMED_MAX = 100;
+
   private final HealWork at;
   private final RunningOperation operation;
   private final Heal work;
   private final String volume;
   private final ByteBuffer buffer = BufferPool.aligned(Payload.CHECKSUM_BLOCK);
+
+  /** The first places that stay damaged. */
   private final List<String> left = new ArrayList<>();
+
+  private long unhealed;
   private long done;
   private long healed;
   private long received;
@@ -93,6 +100,11 @@ final class HealRun {
     done += bytes;
     operation.durable(done);
     operation.checkpoint();
+  }
+
+  private void leave(String place) {
+    unhealed++;
+    if (left.size() < NAMED_MAX) left.add(place);
   }
 
   private String self() {
@@ -197,7 +209,7 @@ final class HealRun {
       throws RefusedException, IOException, InterruptedException {
     var right = ask(kept.end().gid(), Optional.of(sidecar.fileName()), damaged);
     if (right.size() < damaged.size()) {
-      left.add("%d blocks of %s".formatted(damaged.size() - right.size(), kept.diff().fileName()));
+      leave("%d blocks of %s".formatted(damaged.size() - right.size(), kept.diff().fileName()));
       return;
     }
     at.store().directory(volume).requireRoom(sidecar.fileBytes());
@@ -221,26 +233,30 @@ final class HealRun {
   private void heal(Image image) throws RefusedException, IOException, InterruptedException {
     long sizeBytes = image.point().sizeBytes();
     boolean isLost = isLost(image);
-    int before = left.size();
+    long before = unhealed;
+    int named = left.size();
     ImageFiles files =
         isLost
             ? ImageFiles.openToHeal(at.store().directory(volume), image.serial(), sizeBytes)
             : ImageFiles.open(at.store().directory(volume), image.serial(), sizeBytes);
     try (StoredImage stored = new StoredImage(files)) {
-      for (long offset = 0; offset < sizeBytes; offset += ImageChunk.RANGE_BYTES) {
-        heal(image, files, stored, offset);
-        compared(Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset));
+      for (long offset = 0; offset < sizeBytes; ) {
+        long next = stored.nextData(offset);
+        if (next == offset) next = heal(image, files, stored, offset);
+        compared(next - offset);
+        offset = next;
       }
       files.image().flush();
-      if (isLost && left.size() == before) files.sidecar().endHealing();
+      files.sidecar().flush();
+      if (isLost && unhealed == before) files.sidecar().endHealing();
     } finally {
       if (same.isPresent()) same.get().close();
       same = Optional.empty();
     }
     at.points().lost().lookAgain(volume);
-    if (!isLost || left.size() == before) return;
+    if (!isLost || unhealed == before) return;
     if (at.isReplaced(volume, image)) {
-      left.subList(before, left.size()).clear();
+      left.subList(named, left.size()).clear();
       replaced.add(image);
     }
   }
@@ -263,24 +279,51 @@ final class HealRun {
     }
   }
 
-  private void heal(Image image, ImageFiles files, StoredImage stored, long offset)
+  /** Heals the range at this offset, and returns the position to continue from. */
+  private long heal(Image image, ImageFiles files, StoredImage stored, long offset)
       throws RefusedException, IOException, InterruptedException {
+    long end = Math.min(offset + ImageChunk.RANGE_BYTES, stored.sizeBytes());
     Optional<Sidecar.Entry> entry;
     try {
       entry = stored.stored(offset);
     } catch (CorruptImageException e) {
-      if (!isReplaced(image, files, offset))
-        left.add("image %d at byte %d".formatted(image.serial(), offset));
-      return;
+      if (isReplaced(image, files, offset)) return recordHoles(files, end);
+      leave("image %d at byte %d".formatted(image.serial(), offset));
+      // Without that point, no hole can be confirmed.
+      return same.isEmpty() ? nextWritten(files, end, stored.sizeBytes()) : end;
     }
-    if (entry.isEmpty()) return;
+    if (entry.isPresent()) healBlocks(image, files, entry.get(), offset);
+    return end;
+  }
+
+  /**
+   * Records the ranges from here on as holes, as far as both the other archive and the image file
+   * have no data. Returns their end.
+   */
+  private long recordHoles(ImageFiles files, long offset) throws IOException {
+    long end = nextWritten(files, offset, same.orElseThrow().zeroesUpTo());
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      entries.putHoles(
+          Math.ceilDiv(offset, ImageChunk.RANGE_BYTES), Math.ceilDiv(end, ImageChunk.RANGE_BYTES));
+    }
+    return end;
+  }
+
+  /** The first range from this offset on that has data in the image file, or reaches the limit. */
+  private static long nextWritten(ImageFiles files, long offset, long limit) throws IOException {
+    if (offset >= Math.min(limit, files.sizeBytes())) return offset;
+    long next = Math.min(limit, files.image().nextData(offset));
+    return next >= files.sizeBytes() ? files.sizeBytes() : next - next % ImageChunk.RANGE_BYTES;
+  }
+
+  private void healBlocks(Image image, ImageFiles files, Sidecar.Entry entry, long offset)
+      throws RefusedException, IOException, InterruptedException {
     TreeMap<Long, Integer> damaged = new TreeMap<>();
-    for (int i = 0, next = 0; next < entry.get().checksums().length; i++) {
-      if ((entry.get().dataBlocks() >>> i & 1) == 0) continue;
+    for (int i = 0, next = 0; next < entry.checksums().length; i++) {
+      if ((entry.dataBlocks() >>> i & 1) == 0) continue;
       long block = offset + (long) i * Payload.CHECKSUM_BLOCK;
-      int expected = entry.get().checksums()[next++];
-      if (!isRight(files.image(), block, stored.sizeBytes(), expected))
-        damaged.put(block, expected);
+      int expected = entry.checksums()[next++];
+      if (!isRight(files.image(), block, files.sizeBytes(), expected)) damaged.put(block, expected);
     }
     if (damaged.isEmpty()) return;
     var right = ask(image.base().begin().gid(), Optional.empty(), damaged);
@@ -293,7 +336,7 @@ final class HealRun {
     // may differ there.
     boolean mayDiffer = !image.base().begin().equals(image.base().end());
     if (!damaged.isEmpty() && !(mayDiffer && isReplaced(image, files, offset)))
-      left.add("image %d at byte %s".formatted(image.serial(), damaged.keySet()));
+      leave("image %d at byte %s".formatted(image.serial(), damaged.keySet()));
   }
 
   /** Replaces a range by the data and checksums of the same point at the other archive. */
@@ -317,15 +360,15 @@ final class HealRun {
     healed += Payload.blocks(length);
     long number = offset / ImageChunk.RANGE_BYTES;
     DeviceSink sink = new DeviceSink(files.image(), DeviceSink.Before.ANYTHING);
-    try (SidecarWriting entries = new SidecarWriting(files.sidecar(), image.point().sizeBytes())) {
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
       if (range instanceof Range.Chunk(ImageChunk chunk, Payload payload)) {
         try (payload) {
           sink.write(chunk, payload.bytes());
-          entries.at(number).put(number, chunk, payload.checksums());
+          entries.put(number, chunk, payload.checksums());
         }
       } else {
         sink.zero(offset, length);
-        entries.at(number).putZeroes(number);
+        entries.putHoles(number, number + 1);
       }
       // Blocks that are not durable yet do not match their checksums after a loss of power. So the
       // damage is found again.

@@ -37,6 +37,7 @@ final class SamePoint implements AutoCloseable {
   private final String volume;
   private final String holder;
   private final long gid;
+  private long zeroesUpTo;
 
   private SamePoint(RoleParts parts, String archive, String volume, String holder, long gid) {
     this.parts = parts;
@@ -90,12 +91,18 @@ final class SamePoint implements AutoCloseable {
           offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
       ReadBlocks wanted = new ReadBlocks(volume, gid, Optional.empty(), some);
       if (!(parts.servers().call(archive, wanted) instanceof StoredBlocks found)) return false;
+      zeroesUpTo = found.zeroesUpTo();
       for (Bytes block : found.blocks()) {
         if (block.size() != Math.min(Payload.CHECKSUM_BLOCK, into.remaining())) return false;
         into.put(block.toArray());
       }
     }
     return true;
+  }
+
+  /** After a successful {@link #read}: the point has only zeroes from its end to this position. */
+  long zeroesUpTo() {
+    return zeroesUpTo;
   }
 
   /** If the hold cannot be released now, it expires later. */

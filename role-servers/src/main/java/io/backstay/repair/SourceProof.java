@@ -20,7 +20,6 @@ import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Reply;
 import io.backstay.wire.SourceHashes;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -42,6 +41,9 @@ import java.util.concurrent.FutureTask;
  *   the others again, at later cuts; after {@link #LOOKS} of them:
  *   ask for a moment and hashes ----------->  a cut; no newer log is applied until they are read
  * </pre>
+ *
+ * <p>Each answer also says where the hole after its ranges ends. Ranges that are holes on both
+ * sides are not asked for (rule G8).
  *
  * <p>The source of a plain volume has no cuts. It is compared with the newest point. If the source
  * was written since that backup, nothing is proven.
@@ -198,7 +200,7 @@ final class SourceProof {
    */
   private int compareFrom(int from, int ranges, SourceHashes moment)
       throws RefusedException, IOException, InterruptedException {
-    ArrayDeque<FutureTask<List<Long>>> questions = new ArrayDeque<>();
+    ArrayDeque<FutureTask<Compared>> questions = new ArrayDeque<>();
     int next = from;
     int more = ranges;
     try (PointImage image = open(moment)) {
@@ -212,11 +214,12 @@ final class SourceProof {
             questions.add(begin(image, some, moment));
           }
           if (questions.isEmpty()) return next;
-          compared(image, questions.remove());
+          // If the moment has ended, further answers would only say that everything was written.
+          if (!compared(image, questions.remove()).moment().equals(moment.moment())) more = 0;
         }
       } finally {
         // They read the image, which is closed next.
-        for (FutureTask<List<Long>> question : questions) awaitOver(question);
+        for (FutureTask<Compared> question : questions) awaitOver(question);
       }
     }
   }
@@ -229,17 +232,17 @@ final class SourceProof {
     return some;
   }
 
-  private FutureTask<List<Long>> begin(PointImage image, List<Long> some, SourceHashes moment) {
-    FutureTask<List<Long>> question =
+  private FutureTask<Compared> begin(PointImage image, List<Long> some, SourceHashes moment) {
+    FutureTask<Compared> question =
         new FutureTask<>(() -> compare(image, some, ask(some, Optional.of(moment.moment()))));
     at.parts().time().fork("compare with the source", question);
     return question;
   }
 
-  private void compared(PointImage image, FutureTask<List<Long>> question)
+  private Compared compared(PointImage image, FutureTask<Compared> question)
       throws RefusedException, IOException, InterruptedException {
     try {
-      compared(image, question.get());
+      return compared(image, question.get());
     } catch (ExecutionException e) {
       switch (e.getCause()) {
         case RefusedException refused -> throw refused;
@@ -249,16 +252,22 @@ final class SourceProof {
     }
   }
 
-  private void compared(PointImage image, List<Long> ranges) throws RefusedException {
-    for (long range : ranges) {
+  private Compared compared(PointImage image, Compared compared) throws RefusedException {
+    for (long range : compared.ranges()) {
+      if (!left.get(Math.toIntExact(range))) continue;
       left.clear(Math.toIntExact(range));
       comparedBytes += Math.min(RANGE_BYTES, image.sizeBytes() - range * RANGE_BYTES);
     }
+    int first = Math.toIntExact(compared.firstHole());
+    int end = Math.toIntExact(compared.endOfHoles());
+    comparedBytes += (long) left.get(first, end).cardinality() * RANGE_BYTES;
+    left.clear(first, end);
     operation.durable(comparedBytes);
     operation.checkpoint();
+    return compared;
   }
 
-  private static void awaitOver(FutureTask<List<Long>> question) throws InterruptedException {
+  private static void awaitOver(FutureTask<Compared> question) throws InterruptedException {
     try {
       question.get();
     } catch (ExecutionException e) {
@@ -275,8 +284,16 @@ final class SourceProof {
     }
   }
 
-  /** Returns the compared ranges: those without new writes. */
-  private List<Long> compare(PointImage image, List<Long> ranges, SourceHashes source)
+  /**
+   * The result of one question.
+   *
+   * @param ranges those that were compared, because they had no new writes
+   * @param firstHole the ranges from this one to {@code endOfHoles} are holes on both sides
+   * @param moment the source's current moment
+   */
+  private record Compared(List<Long> ranges, long firstHole, long endOfHoles, String moment) {}
+
+  private Compared compare(PointImage image, List<Long> ranges, SourceHashes source)
       throws RefusedException, IOException, InterruptedException {
     List<Long> compared = new ArrayList<>();
     for (int i = 0; i < ranges.size(); i++) {
@@ -289,13 +306,16 @@ final class SourceProof {
       compare(offset, image.read(offset, at.parts().pool().take()), hashed);
       compared.add(ranges.get(i));
     }
-    return compared;
+    long next = ranges.getLast() + 1;
+    long zeroes = Math.min(source.zeroesUpTo(), image.sizeBytes());
+    long end = zeroes > next * RANGE_BYTES ? image.nextData(next * RANGE_BYTES, zeroes) : 0;
+    return new Compared(compared, next, Math.max(next, end / RANGE_BYTES), source.moment());
   }
 
   private void compare(long offset, Range mine, SourceHashes.Hashed source) {
     switch (mine) {
       case Range.Zeroes zeroes ->
-          differences.compare(offset, ByteBuffer.allocate((int) zeroes.lengthBytes()), source);
+          differences.compareZeroes(offset, (int) zeroes.lengthBytes(), source);
       case Range.Chunk data -> {
         try (var payload = data.payload()) {
           differences.compare(offset, RangeHash.whole(data.chunk(), payload.bytes()), source);

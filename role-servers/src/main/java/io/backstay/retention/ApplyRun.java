@@ -18,9 +18,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * Writes diffs into an image, in place (rule X9).
@@ -50,11 +47,18 @@ final class ApplyRun {
   private final DiffLayer diffs;
   private final Progress progress;
 
-  /** The checksums of each range whose data are not durable yet. Empty for a range of zeroes. */
-  private final Map<Long, Optional<Evidence>> unrecorded = new TreeMap<>();
+  /** The changes whose data are not durable yet, in address order. */
+  private final List<Evidence> unrecorded = new ArrayList<>();
+
+  private sealed interface Evidence {}
 
   @SuppressWarnings("ArrayRecordComponent") // never compared, never shared
-  private record Evidence(ImageChunk chunk, int[] checksums) {}
+  private record Checksums(ImageChunk chunk, int[] checksums) implements Evidence {}
+
+  private record Holes(long offset, long end) implements Evidence {}
+
+  /** One range, or several that the diffs fill with zeroes. Both ends are multiples of 1 MiB. */
+  private record Change(long offset, long end) {}
 
   /**
    * @param image the image to change
@@ -82,15 +86,18 @@ final class ApplyRun {
     if (applying.begunBytes() == 0) diffs.compareAll();
     makeRoom();
     long begun = applying.begunBytes();
-    List<Long> batch = batch(applying.doneBytes());
+    List<Change> batch = batch(applying.doneBytes());
     while (!batch.isEmpty()) {
       operation.checkpoint();
-      long end = batch.getLast() + ImageChunk.RANGE_BYTES;
+      long end = batch.getLast().end();
       if (end > begun) {
         begun = end;
-        progress.record(batch.getFirst(), begun);
+        progress.record(batch.getFirst().offset(), begun);
       }
-      for (long offset : batch) rewrite(offset, operation);
+      for (Change change : batch) {
+        if (change.end() - change.offset() > ImageChunk.RANGE_BYTES) erase(change);
+        else rewrite(change.offset(), operation);
+      }
       record();
       operation.durable(Math.min(end, applying.sizeBytes()));
       batch = batch(end);
@@ -106,6 +113,11 @@ final class ApplyRun {
   private void makeRoom() throws IOException {
     if (applying.sizeBytes() == image.sizeBytes()) return;
     files.sidecar().makeRoom(applying.sizeBytes());
+    // All data of the new ranges come from the diffs, so those that are not done start as holes.
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      entries.putHoles(
+          ranges(Math.max(image.sizeBytes(), applying.doneBytes())), ranges(applying.sizeBytes()));
+    }
     files.sidecar().flush();
     if (files.image().remeasure() < applying.sizeBytes())
       files.image().extend(applying.sizeBytes());
@@ -115,23 +127,29 @@ final class ApplyRun {
   /** The first range at or after {@code at} that changes. */
   private long next(long at) throws IOException {
     long held = diffs.nextHeld(at).orElse(applying.sizeBytes());
-    long grows =
-        applying.sizeBytes() > image.sizeBytes()
-            ? Math.max(at, image.sizeBytes())
-            : applying.sizeBytes();
-    long next = Math.min(held, grows);
+    // The last range of the image changes if it gets longer.
+    boolean grows = applying.sizeBytes() > image.sizeBytes() && at < image.sizeBytes();
+    boolean isShort = image.sizeBytes() % ImageChunk.RANGE_BYTES != 0;
+    long next = grows && isShort ? Math.min(held, image.sizeBytes()) : held;
     return Math.max(at, next - next % ImageChunk.RANGE_BYTES);
   }
 
   /** The next ranges to change. */
-  private List<Long> batch(long from) throws IOException {
-    List<Long> batch = new ArrayList<>();
+  private List<Change> batch(long from) throws IOException {
+    List<Change> batch = new ArrayList<>();
     long at = next(from);
     while (at < applying.sizeBytes() && batch.size() < RANGES_AT_ONCE) {
-      batch.add(at);
-      at = next(at + ImageChunk.RANGE_BYTES);
+      long zeroes = Math.min(diffs.endOfZeroes(at), applying.sizeBytes());
+      long end = Math.max(at + ImageChunk.RANGE_BYTES, zeroes - zeroes % ImageChunk.RANGE_BYTES);
+      batch.add(new Change(at, end));
+      at = next(end);
     }
     return batch;
+  }
+
+  private void erase(Change change) throws IOException {
+    files.image().zero(change.offset(), change.end() - change.offset());
+    unrecorded.add(new Holes(change.offset(), change.end()));
   }
 
   private void rewrite(long offset, RunningOperation operation)
@@ -154,15 +172,13 @@ final class ApplyRun {
       case Range.Chunk(ImageChunk chunk, Payload payload) -> {
         try (payload) {
           write(chunk, payload.bytes(), overlay.touched());
-          unrecorded.put(
-              offset / ImageChunk.RANGE_BYTES,
-              Optional.of(new Evidence(chunk, payload.checksums())));
+          unrecorded.add(new Checksums(chunk, payload.checksums()));
           operation.moved(offset + length, payload.sizeBytes());
         }
       }
       case Range.Zeroes zeroes -> {
         if (!overlay.isEmpty()) files.image().zero(offset, length);
-        unrecorded.put(offset / ImageChunk.RANGE_BYTES, Optional.empty());
+        unrecorded.add(new Holes(offset, offset + length));
       }
       case Range.Kept other -> throw new IllegalStateException("composed " + other);
     }
@@ -205,17 +221,20 @@ final class ApplyRun {
   /** Flushes the data before their first checksum is written. */
   private void record() throws IOException {
     files.image().flush();
-    try (SidecarWriting entries = new SidecarWriting(files.sidecar(), applying.sizeBytes())) {
-      for (Map.Entry<Long, Optional<Evidence>> one : unrecorded.entrySet()) {
-        long range = one.getKey();
-        if (one.getValue().isEmpty()) entries.at(range).putZeroes(range);
-        else
-          entries
-              .at(range)
-              .put(range, one.getValue().get().chunk(), one.getValue().get().checksums());
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      for (Evidence one : unrecorded) {
+        switch (one) {
+          case Checksums(ImageChunk chunk, int[] checksums) ->
+              entries.put(ranges(chunk.offset()), chunk, checksums);
+          case Holes(long offset, long end) -> entries.putHoles(ranges(offset), ranges(end));
+        }
       }
     }
     files.sidecar().flush();
     unrecorded.clear();
+  }
+
+  private static long ranges(long bytes) {
+    return Math.ceilDiv(bytes, ImageChunk.RANGE_BYTES);
   }
 }

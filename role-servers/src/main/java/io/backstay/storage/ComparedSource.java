@@ -23,7 +23,14 @@ record ComparedSource(RoleParts parts, VolumePaths paths) {
     ProtectionRecord record = volume.record().orElseThrow();
     paths.requireSource(record);
     ChangeStamp before = parts.devices().changeStamp(record.device());
-    List<Hashed> hashes = hashes(record, wanted.ranges());
+    List<Hashed> hashes = new ArrayList<>();
+    long zeroesUpTo;
+    try (BlockDevice device = parts.devices().openReadOnly(record.device());
+        BufferPool.Lease lease = parts.pool().take()) {
+      for (long range : wanted.ranges())
+        hashes.add(ComparedVolume.live(device, range, record.sizeBytes(), lease.buffer()));
+      zeroesUpTo = ComparedVolume.zeroesUpTo(device, wanted.ranges(), record.sizeBytes());
+    }
     ChangeStamp after = parts.devices().changeStamp(record.device());
     boolean isSame =
         before.known()
@@ -35,17 +42,7 @@ record ComparedSource(RoleParts parts, VolumePaths paths) {
         record.sizeBytes(),
         isSame
             ? hashes
-            : hashes.stream().map(one -> new Hashed(one.hash(), one.checksums(), true)).toList());
-  }
-
-  private List<Hashed> hashes(ProtectionRecord record, List<Long> ranges)
-      throws IOException, InterruptedException {
-    List<Hashed> hashes = new ArrayList<>();
-    try (BlockDevice device = parts.devices().openReadOnly(record.device());
-        BufferPool.Lease lease = parts.pool().take()) {
-      for (long range : ranges)
-        hashes.add(ComparedVolume.live(device, range, record.sizeBytes(), lease.buffer()));
-    }
-    return hashes;
+            : hashes.stream().map(one -> new Hashed(one.hash(), one.checksums(), true)).toList(),
+        isSame ? zeroesUpTo : 0);
   }
 }

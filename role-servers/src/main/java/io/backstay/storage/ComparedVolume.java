@@ -56,7 +56,7 @@ final class ComparedVolume {
     // Asked after the reads, so that each write which they saw was noted.
     long seen = 0;
     for (int i = 0; i < hashes.size(); i++) if (sinceBegin.isWritten(first + i)) seen |= 1L << i;
-    return new RangeHashes(hashes, seen);
+    return new RangeHashes(hashes, seen, end < sizeBytes ? image.nextData(end) : end);
   }
 
   /** For an archive. */
@@ -73,8 +73,23 @@ final class ComparedVolume {
         boolean written = sinceCut.isWritten(range) || !moment.equals(wanted.moment().get());
         hashes.add(new Hashed(one.hash(), one.checksums(), written));
       }
-      return new SourceHashes(wanted.moment().get(), Optional.empty(), sizeBytes, hashes);
+      long zeroes = unwritten(wanted.ranges(), zeroesUpTo(image, wanted.ranges(), sizeBytes));
+      String now = moment;
+      boolean lasts = now.equals(wanted.moment().get());
+      return new SourceHashes(now, Optional.empty(), sizeBytes, hashes, lasts ? zeroes : 0);
     }
+  }
+
+  /** The end of the hole after the last of these ranges; 0 if there is no such range. */
+  static long zeroesUpTo(BlockDevice image, List<Long> ranges, long sizeBytes) throws IOException {
+    if (ranges.isEmpty() || ranges.getLast() >= (sizeBytes - 1) / RANGE_BYTES) return 0;
+    return Math.min(sizeBytes, image.nextData((ranges.getLast() + 1) * RANGE_BYTES));
+  }
+
+  /** Ends the hole at the first range that was written, or discarded, since the cut. */
+  private long unwritten(List<Long> ranges, long zeroesUpTo) {
+    if (zeroesUpTo == 0) return 0;
+    return sinceCut.nextWritten(ranges.getLast() + 1, zeroesUpTo / RANGE_BYTES) * RANGE_BYTES;
   }
 
   private SourceHashes atNewCut(List<Long> ranges, ByteBuffer buffer)
@@ -90,7 +105,7 @@ final class ComparedVolume {
         hashes.add(hashed(bytes.flip(), false));
       }
       moment = "cut " + cut.gid();
-      return new SourceHashes(moment, Optional.of(cut.gid()), sizeBytes, hashes);
+      return new SourceHashes(moment, Optional.of(cut.gid()), sizeBytes, hashes, 0);
     });
   }
 

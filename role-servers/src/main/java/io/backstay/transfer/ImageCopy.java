@@ -36,6 +36,8 @@ public final class ImageCopy {
         if (range.get() instanceof Range.Chunk data) {
           passOrClose(data, transfer, pace);
           transfer.moved(data.end(), data.payload().sizeBytes());
+        } else {
+          transfer.checkpoint();
         }
         writer.accept(range.get());
       }

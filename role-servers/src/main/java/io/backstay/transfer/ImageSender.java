@@ -68,7 +68,7 @@ public final class ImageSender {
           zeroes = new Range.Zeroes(zeroes.offset(), next.end() - zeroes.offset());
           continue;
         }
-        sendZeroes(channel, zeroes);
+        sendZeroes(channel, zeroes, hashes);
         zeroes = new Range.Zeroes(next.end(), 0);
         if (next instanceof Range.Kept kept) {
           hashes.skip(kept.end());
@@ -78,7 +78,7 @@ public final class ImageSender {
         }
       }
       if (!outcome.isDone()) {
-        sendZeroes(channel, zeroes);
+        sendZeroes(channel, zeroes, hashes);
         channel.send(Frame.of(ending.end()));
       }
     } catch (ChannelClosedException e) {
@@ -87,9 +87,10 @@ public final class ImageSender {
     return committed(outcome);
   }
 
-  private void sendZeroes(Channel channel, Range.Zeroes zeroes)
+  private void sendZeroes(Channel channel, Range.Zeroes zeroes, ReceiverHashes hashes)
       throws IOException, InterruptedException {
     if (zeroes.lengthBytes() == 0) return;
+    hashes.skip(zeroes.end());
     channel.send(Frame.of(new Message.ImageZeroes(zeroes.offset(), zeroes.lengthBytes())));
   }
 

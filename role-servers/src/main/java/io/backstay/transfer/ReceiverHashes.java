@@ -28,6 +28,9 @@ final class ReceiverHashes {
   /** Hashes below this offset are no longer needed. */
   private long asked;
 
+  /** Offset of the newest message. All hashes below it have arrived. */
+  private long reached;
+
   private boolean over;
 
   private record Told(ByteBuffer hashes, ByteBuffer checksums) {
@@ -71,13 +74,14 @@ final class ReceiverHashes {
   void heard(Message.ImageHashes message) {
     long ranges = message.hashes().toArray().length / ImageChunk.HASH_BYTES;
     try (var _ = lock.hold()) {
+      reached = message.offset();
+      heard.signalAll();
       if (message.offset() + ranges * ImageChunk.RANGE_BYTES <= asked) return;
       told.put(
           message.offset(),
           new Told(
               ByteBuffer.wrap(message.hashes().toArray()),
               ByteBuffer.wrap(message.checksums().toArray())));
-      heard.signalAll();
     }
   }
 
@@ -99,8 +103,8 @@ final class ReceiverHashes {
   }
 
   /**
-   * The receiver's range at this offset. To be called in address order. Empty if no more hashes
-   * arrive.
+   * The receiver's range at this offset. To be called in address order. Empty if the receiver left
+   * it out, or no more hashes arrive.
    */
   Optional<Has> take(long offset) throws InterruptedException {
     try (var _ = lock.holdInterruptibly()) {
@@ -112,7 +116,7 @@ final class ReceiverHashes {
           Optional<Has> range = last.getValue().range(index);
           if (range.isPresent()) return range;
         }
-        if (over) return Optional.empty();
+        if (over || offset < reached) return Optional.empty();
         heard.await();
       }
     }

@@ -12,7 +12,10 @@ import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
+import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SidecarTest {
   private static final String FILE = "image-000000.sums";
@@ -20,6 +23,12 @@ class SidecarTest {
   private static final Bytes HASH = Bytes.of(hex("000102030405060708090a0b0c0d0e0f"));
 
   private static final byte[] GOLDEN_HEADER =
+      hex("424b5353554d5332 0010200000000000 00001000 00000100 872159a1".replace(" ", ""));
+
+  /** Ranges 1 and 2 are holes. */
+  private static final byte[] GOLDEN_MAP = hex("00000000458bb00b06" + "00".repeat(119));
+
+  private static final byte[] GOLDEN_OLD_HEADER =
       hex("424b5353554d5331 0010200000000000 00001000 00000100 66457441".replace(" ", ""));
 
   /** Range 0: blocks 0 and 2 have data. */
@@ -30,7 +39,7 @@ class SidecarTest {
               + "000102030405060708090a0b0c0d0e0f"
               + "00".repeat(40));
 
-  /** Ranges 1 and 2: both are zero, but their entries differ. */
+  /** Ranges 1 and 2 in version 1: both are zero, but their entries differ. */
   private static final byte[] GOLDEN_ZEROES_1 = hex("00000000e799d49e" + "00".repeat(120));
 
   private static final byte[] GOLDEN_ZEROES_2 = hex("00000000284f4c31" + "00".repeat(120));
@@ -63,68 +72,177 @@ class SidecarTest {
 
   private void write() throws IOException {
     try (Sidecar sidecar = Sidecar.format(files(true), IMAGE_BYTES)) {
-      Sidecar.Page page = sidecar.read(0, 3);
-      page.put(
-          0,
-          new ImageChunk(0, ImageChunk.RANGE_BYTES, 0b101, HASH),
-          new int[] {0x11223344, 0x55667788});
-      page.putZeroes(1);
-      page.putZeroes(2);
-      sidecar.write(page);
+      try (SidecarWriting entries = new SidecarWriting(sidecar)) {
+        entries.put(
+            0,
+            new ImageChunk(0, ImageChunk.RANGE_BYTES, 0b101, HASH),
+            new int[] {0x11223344, 0x55667788});
+        entries.putHoles(1, 3);
+      }
       sidecar.flush();
     }
+  }
+
+  private Sidecar.Entry entry(long range) throws IOException {
+    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES, IMAGE_BYTES)) {
+      return new SidecarReading(sidecar, 3).get(range);
+    }
+  }
+
+  private void assertWhole() throws IOException {
+    assertThat(entry(0).dataBlocks()).isEqualTo(0b101);
+    assertThat(entry(0).checksums()).containsExactly(0x11223344, 0x55667788);
+    assertThat(entry(0).sourceHash()).isEqualTo(HASH);
+    assertThat(entry(2).dataBlocks()).isZero();
+  }
+
+  private void zeroPage(String name, long position) throws IOException {
+    try (BlockDevice device = directory.openDevice(name)) {
+      device.zero(position, 4096);
+    }
+  }
+
+  private void zeroPageOfBoth(long position) throws IOException {
+    zeroPage(FILE, position);
+    zeroPage(FILE + "-copy", position);
   }
 
   @Test
   void theFileIsExactlyWhatIsDrawn() throws IOException {
     write();
+
     try (BlockDevice device = directory.openDevice(FILE)) {
-      assertThat(device.sizeBytes()).isEqualTo(8192).isEqualTo(Sidecar.sizeBytes(IMAGE_BYTES));
+      assertThat(device.sizeBytes()).isEqualTo(12288);
       assertThat(bytes(device, 0, 28)).isEqualTo(GOLDEN_HEADER);
       assertThat(bytes(device, 28, 4068)).containsOnly(0);
+      assertThat(bytes(device, 4096, 128)).isEqualTo(GOLDEN_MAP);
+      assertThat(bytes(device, 4096 + 128, 3968)).containsOnly(0);
+      assertThat(bytes(device, 8192, 128)).isEqualTo(GOLDEN_ENTRY);
+      assertThat(bytes(device, 8192 + 128, 3968)).containsOnly(0);
+    }
+    assertWhole();
+  }
+
+  @Test
+  void version1IsStillRead() throws IOException {
+    write();
+    OldSidecars.downgrade(directory, FILE);
+
+    try (BlockDevice device = directory.openDevice(FILE)) {
+      assertThat(device.sizeBytes()).isEqualTo(8192);
+      assertThat(bytes(device, 0, 28)).isEqualTo(GOLDEN_OLD_HEADER);
       assertThat(bytes(device, 4096, 128)).isEqualTo(GOLDEN_ENTRY);
       assertThat(bytes(device, 4096 + 128, 128)).isEqualTo(GOLDEN_ZEROES_1);
       assertThat(bytes(device, 4096 + 256, 128)).isEqualTo(GOLDEN_ZEROES_2);
-      assertThat(bytes(device, 4096 + 384, 128)).containsOnly(0);
     }
+    assertWhole();
   }
 
   @Test
-  void whatWasWrittenIsRead() throws Exception {
+  void version1IsUpdatedInItsOwnFormat() throws IOException {
     write();
-    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES)) {
-      Sidecar.Entry entry = sidecar.read(0, 1).get(0);
-      assertThat(entry.dataBlocks()).isEqualTo(0b101);
-      assertThat(entry.checksums()).containsExactly(0x11223344, 0x55667788);
-      assertThat(entry.sourceHash()).isEqualTo(HASH);
-      assertThat(sidecar.read(2, 1).get(2).dataBlocks()).isZero();
+    OldSidecars.downgrade(directory, FILE);
+    byte[] before = directory.read(FILE);
+
+    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES, IMAGE_BYTES)) {
+      try (SidecarWriting entries = new SidecarWriting(sidecar)) {
+        entries.put(1, new ImageChunk(0, ImageChunk.RANGE_BYTES, 1, HASH), new int[] {7});
+      }
+      assertThat(entry(1).checksums()).containsExactly(7);
+      try (SidecarWriting entries = new SidecarWriting(sidecar)) {
+        entries.putHoles(1, 3);
+      }
+      sidecar.grow(IMAGE_BYTES);
     }
+
+    assertThat(directory.read(FILE)).isEqualTo(before);
   }
 
-  @Test
-  void aDamagedEntryIsThatOfTheCopy() throws Exception {
+  @ParameterizedTest
+  @CsvSource({"1, false", "1, true", "2, false", "2, true"})
+  void anInterruptedHealKeepsTheRemainingEntries(int version, boolean isHeaderLost)
+      throws IOException {
     write();
-    byte[] wrong = directory.read(FILE);
-    wrong[Sidecar.HEADER_BYTES + 20] ^= 1;
-    directory.publish(FILE, wrong);
-    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES)) {
-      assertThat(sidecar.read(0, 3).get(0).sourceHash()).isEqualTo(HASH);
-      assertThat(sidecar.read(0, 3).get(1).dataBlocks()).isZero();
+    if (version == 1) OldSidecars.downgrade(directory, FILE);
+    if (isHeaderLost) zeroPageOfBoth(0);
+
+    Sidecar.beginHealing(files(false), IMAGE_BYTES).close();
+    assertThatThrownBy(() -> entry(0)).isInstanceOf(CorruptImageException.class);
+    try (Sidecar sidecar = Sidecar.beginHealing(files(false), IMAGE_BYTES)) {
+      sidecar.endHealing();
     }
+
+    assertWhole();
   }
 
   @Test
-  void anEntryThatWasNeverWrittenIsDamageAndNotZeroesRuleX9() throws Exception {
-    try (Sidecar sidecar = Sidecar.format(files(true), IMAGE_BYTES)) {
-      assertThatThrownBy(() -> sidecar.read(1, 1).get(1))
-          .isInstanceOf(SidecarDamagedException.class);
-    }
-  }
-
-  @Test
-  void theSidecarOfAnotherSizeIsRefused() throws Exception {
+  void damagedPagesAreReplacedByThoseOfTheCopy() throws IOException {
     write();
-    assertThatThrownBy(() -> Sidecar.open(files(false), IMAGE_BYTES + 4096))
+
+    zeroPage(FILE, 4096);
+    zeroPage(FILE, 8192);
+
+    assertWhole();
+  }
+
+  @Test
+  void anEntryThatWasNeverWrittenIsDamageAndNotZeroesRuleX9() throws IOException {
+    Sidecar.format(files(true), IMAGE_BYTES).close();
+
+    assertThatThrownBy(() -> entry(1)).isInstanceOf(SidecarDamagedException.class);
+  }
+
+  @Test
+  void aZeroedPageOfEntriesIsDamageAndNotAHoleRuleG8() throws IOException {
+    write();
+
+    zeroPageOfBoth(8192);
+
+    assertThatThrownBy(() -> entry(0)).isInstanceOf(SidecarDamagedException.class);
+    assertThat(entry(1).dataBlocks()).isZero();
+  }
+
+  @Test
+  void aZeroedMapDamagesItsHolesButNotItsData() throws IOException {
+    write();
+
+    zeroPageOfBoth(4096);
+
+    assertThatThrownBy(() -> entry(1)).isInstanceOf(SidecarDamagedException.class);
+    assertThat(entry(0).sourceHash()).isEqualTo(HASH);
+  }
+
+  @Test
+  void aFlippedBitInTheMapMakesNoHole() throws IOException {
+    write();
+
+    for (String name : List.of(FILE, FILE + "-copy")) {
+      byte[] wrong = directory.read(name);
+      wrong[4096 + 8] |= 1;
+      directory.publish(name, wrong);
+    }
+
+    assertThat(entry(0).sourceHash()).isEqualTo(HASH);
+  }
+
+  @Test
+  void oldChecksumsDoNotReturnWhenTheMapIsLost() throws IOException {
+    write();
+    try (Sidecar sidecar = Sidecar.open(files(false), IMAGE_BYTES, IMAGE_BYTES);
+        SidecarWriting entries = new SidecarWriting(sidecar)) {
+      entries.putHoles(0, 3);
+    }
+
+    zeroPageOfBoth(4096);
+
+    assertThat(entry(0).dataBlocks()).isZero();
+  }
+
+  @Test
+  void theSidecarOfAnotherSizeIsRefused() throws IOException {
+    write();
+
+    assertThatThrownBy(() -> Sidecar.open(files(false), IMAGE_BYTES + 4096, IMAGE_BYTES + 4096))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("header");
   }

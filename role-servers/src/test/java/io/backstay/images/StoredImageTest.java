@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.BufferPool;
-import io.backstay.transfer.Range;
 import io.backstay.transfer.RangeHash;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Message.ImageChunk;
@@ -26,31 +25,30 @@ class StoredImageTest {
     MemoryDisk disk = new MemoryDisk();
     List<Long> ranges = List.of(0L, 1500L, 3000L);
     AtomicInteger reads = new AtomicInteger();
-    BufferPool pool = new BufferPool(1, (int) MIB);
     try (ImageFiles files = ImageFiles.create(disk.directory("/volume"), 1, 4096 * MIB)) {
-      try (SidecarWriting entries = new SidecarWriting(files.sidecar(), 4096 * MIB)) {
-        for (long range : ranges) entries.at(range).putZeroes(range);
+      try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+        ImageChunk chunk = new ImageChunk(0, (int) MIB, 1, Sidecar.Entry.EMPTY.sourceHash());
+        for (long range : ranges) entries.put(range, chunk, new int[1]);
       }
       disk.beforeEachOperation(operation -> {
         if (operation.startsWith("read") && operation.endsWith(".sums")) reads.incrementAndGet();
       });
       StoredImage image = new StoredImage(files);
       for (int i = 0; i < 10; i++) {
-        for (long range : ranges)
-          assertThat(image.read(range * MIB, pool.take())).isInstanceOf(Range.Zeroes.class);
+        for (long range : ranges) assertThat(image.stored(range * MIB)).isPresent();
       }
-      assertThat(reads).hasValue(ranges.size());
+      assertThat(reads).as("their map and their entries").hasValue(1 + ranges.size());
     }
   }
 
   @Test
   void lookingForDataCostsWhatIsLookedAtAndNotWhatTheImageMeasures() throws Exception {
     MemoryDisk disk = new MemoryDisk();
-    long ranges = 8192;
+    long ranges = 1 << 20;
     AtomicInteger reads = new AtomicInteger();
     try (ImageFiles files = ImageFiles.create(disk.directory("/volume"), 1, ranges * MIB)) {
-      try (SidecarWriting entries = new SidecarWriting(files.sidecar(), ranges * MIB)) {
-        for (long range = 0; range < ranges; range++) entries.at(range).putZeroes(range);
+      try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+        entries.putHoles(0, ranges);
       }
       disk.beforeEachOperation(operation -> {
         if (operation.startsWith("read") && operation.endsWith(".sums")) reads.incrementAndGet();
@@ -58,7 +56,7 @@ class StoredImageTest {
       StoredImage image = new StoredImage(files);
       assertThat(image.nextData(0, MIB)).isEqualTo(MIB);
       assertThat(reads.getAndSet(0)).isEqualTo(1);
-      assertThat(image.nextData(4096 * MIB)).isBetween(4097 * MIB, 8191 * MIB);
+      assertThat(image.nextData(4096 * MIB)).isBetween(4097 * MIB, (ranges - 1) * MIB);
       assertThat(reads.get()).isLessThan(20);
       int steps = 0;
       for (long at = 0; at < image.sizeBytes(); at = image.nextData(at)) steps++;
@@ -78,8 +76,8 @@ class StoredImageTest {
     int[] all = Payload.checksumsOf(range.clear());
     int[] checksums = IntStream.range(0, 16).filter(i -> i != HOLE).map(i -> all[i]).toArray();
     ImageChunk chunk = new ImageChunk(0, (int) MIB, 0xffff & ~(1 << HOLE), RangeHash.of(range));
-    try (SidecarWriting entries = new SidecarWriting(files.sidecar(), MIB)) {
-      entries.at(0).put(0, chunk, checksums);
+    try (SidecarWriting entries = new SidecarWriting(files.sidecar())) {
+      entries.put(0, chunk, checksums);
     }
     return files;
   }
@@ -90,7 +88,7 @@ class StoredImageTest {
     try (ImageFiles files = image(disk)) {
       AtomicInteger reads = new AtomicInteger();
       disk.beforeEachOperation(operation -> {
-        if (operation.startsWith("read") && !operation.endsWith(".sums")) reads.incrementAndGet();
+        if (operation.startsWith("read") && operation.endsWith(".raw")) reads.incrementAndGet();
       });
       ByteBuffer into = BufferPool.aligned((int) MIB);
       for (int at = 0; at < MIB; at++) into.put(at, (byte) -1);

@@ -68,5 +68,9 @@ class OverlayTest {
         });
     assertThat(end[0]).isLessThanOrEqualTo((long) to * SECTOR);
     assertThat(Arrays.copyOfRange(found, from, to)).isEqualTo(Arrays.copyOfRange(model, from, to));
+    int written = from;
+    while (written < to && model[written] == NOBODY) written++;
+    assertThat(overlay.nextWrite((long) from * SECTOR, (long) to * SECTOR))
+        .isEqualTo((long) written * SECTOR);
   }
 }

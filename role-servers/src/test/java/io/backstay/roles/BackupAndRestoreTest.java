@@ -210,7 +210,7 @@ class BackupAndRestoreTest {
     group.backUp("r1/backup", 2);
     for (int bit = 0; bit < 8; bit++)
       for (String file : List.of("image-000000.sums", "image-000000.sums-copy"))
-        group.archive.disk.rot("/state/volumes/vol0/" + file, 4096, bit);
+        group.archive.disk.rot("/state/volumes/vol0/" + file, 8192, bit);
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
     assertThat(TwinGroup.refusal(group.archive.await("r2/restore"))).isEqualTo(RefusalCode.CORRUPT);
   }

@@ -25,6 +25,18 @@ class ReceiverHashesTest {
     return ByteBuffer.wrap(hashes.take(offset(range)).orElseThrow().hash().toArray()).getLong();
   }
 
+  /** Rule G8: without the next message, the sender would wait for ever. */
+  @Test
+  void theHolesOfTheReceiverHaveNoHashes() throws Exception {
+    hear(0, 2);
+    hear(1000, 1);
+    hear(5000, 0);
+
+    assertThat(hashes.take(offset(2))).isEmpty();
+    assertThat(taken(1000)).isEqualTo(1000);
+    assertThat(hashes.take(offset(4999))).isEmpty();
+  }
+
   /** Rule H4: the source does not ask for the hashes of its zero ranges. */
   @Test
   void rangesMayBeLeftOut() throws Exception {

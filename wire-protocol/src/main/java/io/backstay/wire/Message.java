@@ -204,9 +204,11 @@ public sealed interface Message {
 
   /**
    * Receiver to sender: hashes of the data from an earlier pass (rule X5), which were read again
-   * for this.
+   * for this. They come in address order. The receiver leaves out its holes, so a range that is
+   * before the offset of a message and was in no earlier one must be sent if it has data (rule G8).
+   * After a hole at the end comes a message without hashes, at {@link ImageResume#compareBelow}.
    *
-   * @param offset a multiple of 1 MiB
+   * @param offset a multiple of 1 MiB, except in that message
    * @param hashes {@link ImageChunk#HASH_BYTES} for each range from there on; all zero if the range
    *     is damaged
    * @param checksums CRC32C of the 16 blocks of each range, 0 for a block of zeroes. Equal blocks

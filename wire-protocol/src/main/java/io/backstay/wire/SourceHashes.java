@@ -7,14 +7,17 @@ import java.util.Optional;
 /**
  * Answers {@link HashSource}.
  *
- * @param moment name of the moment
+ * @param moment name of the current moment, which is not the requested one if that has ended
  * @param gid of the point with the data of that moment. For a logged volume, that of the cut. For a
  *     plain volume, that of the last backup, if nobody has written to the source since; empty if
  *     this is not known
  * @param sizeBytes of the volume
  * @param ranges in the order of the request
+ * @param zeroesUpTo from the end of the last of these ranges to this position, the source had only
+ *     zeroes at that moment; 0 if this is not known
  */
-public record SourceHashes(String moment, Optional<Long> gid, long sizeBytes, List<Hashed> ranges)
+public record SourceHashes(
+    String moment, Optional<Long> gid, long sizeBytes, List<Hashed> ranges, long zeroesUpTo)
     implements Reply.Compared {
   public SourceHashes {
     ranges = List.copyOf(ranges);

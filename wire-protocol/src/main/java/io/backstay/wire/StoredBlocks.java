@@ -8,8 +8,10 @@ import java.util.List;
  *
  * @param blocks in the order of the request; a block is empty if the archive has no data that match
  *     its checksums
+ * @param zeroesUpTo the point has only zeroes from the end of the last block to this position; 0 if
+ *     this is not known
  */
-public record StoredBlocks(List<Bytes> blocks) implements Reply.Compared {
+public record StoredBlocks(List<Bytes> blocks, long zeroesUpTo) implements Reply.Compared {
   public StoredBlocks {
     blocks = List.copyOf(blocks);
   }
