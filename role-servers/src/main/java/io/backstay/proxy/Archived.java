@@ -52,13 +52,14 @@ final class Archived implements AutoCloseable {
           end(other.get());
           return;
         }
+        // Read this before the losses. A lost diff leaves the spool, too.
+        long gid = volume.archivedUpTo(session.number()).orElse(-1L);
         if (volume.spool().losses() > losses) {
           end(
               Refusal.of(RefusalCode.SERVER_FAILED, "a diff at the proxy is damaged")
                   .next("the storage sends again what it still has"));
           return;
         }
-        long gid = volume.archivedUpTo(session.number()).orElse(-1L);
         if (gid <= told || closed) continue;
         channel.send(Frame.of(new Message.WlogArchived(session.number(), gid)));
         told = gid;

@@ -16,6 +16,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -25,6 +26,9 @@ import java.util.function.Supplier;
 
 /** A volume whose diffs pass through this proxy: its spool, and one sender per archive. */
 final class OpenVolume {
+  /** Number of sessions whose newest diff is remembered. At most two are received at a time. */
+  private static final int SESSIONS_MAX = 100;
+
   private final String name;
   private final VolumeStore<ProxyVolume> store;
   private final RoleParts parts;
@@ -39,7 +43,7 @@ final class OpenVolume {
   private final List<WdiffSender> former = new ArrayList<>();
 
   /** The newest diff of each session that arrived since the start of this process. */
-  private final Map<Integer, Long> received = new ConcurrentSkipListMap<>();
+  private final NavigableMap<Integer, Long> received = new ConcurrentSkipListMap<>();
 
   private volatile Optional<Idle> idle = Optional.empty();
 
@@ -130,6 +134,7 @@ final class OpenVolume {
 
   private void end(WdiffSender sender) {
     sender.stop();
+    former.removeIf(WdiffSender::hasEnded);
     former.add(sender);
   }
 
@@ -164,14 +169,13 @@ final class OpenVolume {
    *
    * @throws RefusedException if its gids belong to another part of the log (rule M1)
    */
-  boolean has(Interval interval) throws RefusedException {
-    Optional<SpooledDiff> known = spool.find(interval.session().number(), interval.end().gid());
+  boolean has(Interval interval) throws RefusedException, IOException {
+    Optional<SpooledDiff> known =
+        spool.find(new DiffId(interval.session().number(), interval.end().gid()));
     if (known.isEmpty()) return false;
     SpooledDiff diff = known.get();
     boolean same =
-        diff.diff().from().begin() == interval.begin().gid()
-            && interval.begin().hasMark(diff.beginMark())
-            && interval.end().hasMark(diff.endMark());
+        interval.begin().hasMark(diff.beginMark()) && interval.end().hasMark(diff.end().mark());
     if (same) return true;
     throw new RefusedException(
         Refusal.of(RefusalCode.OTHER_LOG, "these gids belong to a different part of the log")
@@ -201,6 +205,7 @@ final class OpenVolume {
 
   void received(int session, long gid) {
     received.put(session, gid);
+    if (received.size() > SESSIONS_MAX) received.pollFirstEntry();
     moved.open();
   }
 
@@ -216,8 +221,7 @@ final class OpenVolume {
 
   /** Newest gid of the session up to which all archives have all received diffs. */
   Optional<Long> archivedUpTo(int session) {
-    return Optional.ofNullable(received.get(session))
-        .flatMap(gid -> spool.archivedUpTo(session, gid));
+    return Optional.ofNullable(received.get(session)).map(gid -> spool.archivedUpTo(session, gid));
   }
 
   void kick() {

@@ -4,7 +4,6 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.seam.Delays;
-import io.backstay.seam.Directory;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Guard;
 import io.backstay.server.RoleParts;
@@ -36,14 +35,10 @@ final class ProxyVolumes {
   private final Guard lock = new Guard();
   private final Map<String, OpenVolume> open = new ConcurrentSkipListMap<>();
 
-  /** Spools, by volume. */
-  private final Unreadable<String> unreadable;
-
   ProxyVolumes(RoleParts parts, VolumeStore<ProxyVolume> store) {
     this.parts = parts;
     this.store = store;
     this.ended = parts.time().gate();
-    this.unreadable = new Unreadable<>(parts.time());
   }
 
   /**
@@ -102,26 +97,11 @@ final class ProxyVolumes {
         var directory = store.directory(name);
         var spool = directory.child(SPOOL);
         directory.sync();
-        known = new OpenVolume(name, parts, store, spool(name, spool), disk());
+        known = new OpenVolume(name, parts, store, Spool.open(name, spool, parts.time()), disk());
         open.put(name, known);
       }
       known.send();
       return known;
-    }
-  }
-
-  /**
-   * Opens the spool. Read errors may pass, and the unreadable diffs may be the only copy. So they
-   * are put aside only after some minutes.
-   */
-  private Spool spool(String name, Directory directory) throws IOException {
-    try {
-      Spool spool = Spool.open(name, directory, parts.time());
-      unreadable.succeeded(name);
-      return spool;
-    } catch (IOException e) {
-      if (!unreadable.failed(name)) throw e;
-      return Spool.openReadable(name, directory, parts.time());
     }
   }
 

@@ -10,96 +10,109 @@ import io.backstay.seam.Time;
 import io.backstay.space.Forecast;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.Collection;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 
 /**
  * The diffs of one volume at a proxy, and the archives that have them. A diff stays here until all
  * its archives have stored it (rule X2). {@link SpoolFiles} are the diffs on disk.
  *
- * <p>Which archive has which diff is known only in memory. After a restart, the proxy offers all
- * diffs again, and the archives answer "have-it".
+ * <p><b>Memory.</b> A backlog may be days long, so the spool keeps only a few bits for each diff,
+ * and reads the sidecar when it needs more (rule G1). Opening a spool reads no sidecar.
+ *
+ * <p><b>Restart.</b> Which archive has acknowledged which diff is known only in memory. So every
+ * diff that survives a restart is offered once more before it is deleted. A bookmark for each
+ * archive only decides the order: the diffs before it come last, so that new diffs do not wait for
+ * thousands of "have-it" answers. A wrong bookmark can neither delete nor skip a diff.
  */
 final class Spool {
+  /** Number of diffs whose values stay in memory. A short spool never reads them from disk. */
+  private static final int RECENT_MAX = 32;
+
+  /** A bookmark is written after this many acknowledgements of diffs that stay in the spool. */
+  static final int BOOKMARK_EVERY = 256;
+
   private final SpoolFiles files;
   private final Time time;
+  private final Unreadable<DiffId> unreadable;
   private final Guard lock = new Guard();
 
   /**
-   * Files are created or deleted for one diff at a time, because a diff that is being deleted may
-   * arrive again.
+   * Files are created, examined or deleted for one diff at a time, because a diff that is being
+   * deleted may arrive again. Taken before the other lock.
    */
   private final Guard changing = new Guard();
 
-  private final TreeMap<SpooledDiff, Set<String>> diffs = new TreeMap<>();
-  private final Set<SpooledDiff> unwanted = new HashSet<>();
-  private final Map<String, Gate> arrivals = new HashMap<>();
+  private final DiffIds diffs;
+  private final DiffIds unwanted = new DiffIds();
+  private final Map<String, Recipient> recipients = new TreeMap<>();
+  private final Set<String> awaited = new TreeSet<>();
+  private final LinkedHashMap<DiffId, SpooledDiff> recent = new LinkedHashMap<>(16, 0.75f, true);
   private final AtomicInteger losses = new AtomicInteger();
   private long bytes;
   private long goneBytes;
 
-  private Spool(SpoolFiles files, Time time) {
+  /** What the spool knows about one archive. */
+  private final class Recipient {
+    final Gate arrivals = time.gate();
+
+    /** The diffs that it no longer needs from this proxy. */
+    final DiffIds settled = new DiffIds();
+
+    /** The diffs that it had acknowledged before the restart, according to its bookmark. */
+    final DiffIds bookmarked = new DiffIds();
+
+    long settledBytes;
+    int sinceBookmark;
+
+    DiffIds wanted() {
+      return diffs.without(settled);
+    }
+
+    Optional<DiffId> oldestLacking() {
+      return wanted().without(bookmarked).first();
+    }
+
+    void unsettle(DiffId id, long fileBytes) {
+      if (settled.remove(id)) settledBytes = settled.isEmpty() ? 0 : settledBytes - fileBytes;
+    }
+  }
+
+  private Spool(SpoolFiles files, SpoolFiles.Found found, Time time) {
     this.files = files;
     this.time = time;
+    this.unreadable = new Unreadable<>(time);
+    this.diffs = found.diffs();
+    this.bytes = found.bytes();
   }
 
   /** Opens the spool with the diffs of an earlier process. */
   static Spool open(String volume, Directory directory, Time time) throws IOException {
-    Spool spool = new Spool(new SpoolFiles(volume, directory), time);
-    spool.files.find().forEach(spool::put);
+    SpoolFiles files = new SpoolFiles(volume, directory);
+    Spool spool = new Spool(files, files.find(), time);
+    files
+        .bookmarks()
+        .forEach((archive, bookmark) ->
+            spool.diffs.stream()
+                .filter(id -> id.compareTo(bookmark) < 0)
+                .forEach(spool.recipient(archive).bookmarked::add));
     return spool;
   }
 
-  /**
-   * As {@link #open}, but without diffs that the disk cannot read. They must not block the others.
-   */
-  static Spool openReadable(String volume, Directory directory, Time time) throws IOException {
-    Spool spool = new Spool(new SpoolFiles(volume, directory), time);
-    spool.files.findReadable().forEach(spool::put);
-    return spool;
-  }
-
-  private void put(SpooledDiff diff) {
-    if (diffs.put(diff, new HashSet<>()) == null) bytes += diff.fileBytes();
+  private Recipient recipient(String archive) {
+    return recipients.computeIfAbsent(archive, _ -> new Recipient());
   }
 
   SpoolFiles files() {
     return files;
-  }
-
-  /** The diff of this session that ends at this gid. */
-  Optional<SpooledDiff> find(int session, long gid) {
-    try (var _ = lock.hold()) {
-      return diffs.keySet().stream()
-          .filter(diff -> diff.session() == session && diff.gid() == gid)
-          .findFirst();
-    }
-  }
-
-  /** The newest cut of this session in the spool (rule P3). */
-  Optional<Cut> newestCut(Session session) throws IOException {
-    Optional<SpooledDiff> newest = newest(session.number());
-    if (newest.isEmpty()) return Optional.empty();
-    DiffSidecar sidecar = files.sidecar(newest.get());
-    return sidecar.session().uuid().equals(session.uuid())
-        ? Optional.of(sidecar.end())
-        : Optional.empty();
-  }
-
-  private Optional<SpooledDiff> newest(int session) {
-    try (var _ = lock.hold()) {
-      return diffs.descendingKeySet().stream()
-          .filter(diff -> diff.session() == session)
-          .findFirst();
-    }
   }
 
   /** Stores a diff durably: first the data, then the sidecar, then the name of the wdiff. */
@@ -107,62 +120,122 @@ final class Spool {
     made.draft().sync();
     try (var _ = changing.hold()) {
       files.publish(made);
-      arrived(SpooledDiff.of(made.sidecar(), made.diff()));
+      arrived(SpooledDiff.of(made.sidecar()));
     }
   }
 
   private void arrived(SpooledDiff diff) {
     try (var _ = lock.hold()) {
-      put(diff);
-      arrivals.values().forEach(Gate::open);
+      if (diffs.add(diff.id())) bytes += diff.fileBytes();
+      remember(diff);
+      recipients.values().forEach(recipient -> recipient.arrivals.open());
     }
+  }
+
+  private SpooledDiff remember(SpooledDiff diff) {
+    recent.put(diff.id(), diff);
+    if (recent.size() > RECENT_MAX) recent.pollFirstEntry();
+    return diff;
+  }
+
+  /**
+   * The diff with this id. Empty if the spool does not have it. A diff whose files turn out to be
+   * damaged, or cannot be read for minutes, is {@link #lost}.
+   *
+   * @throws IOException if its files cannot be read at the moment
+   */
+  Optional<SpooledDiff> find(DiffId id) throws IOException {
+    try (var _ = lock.hold()) {
+      if (!diffs.contains(id) || recent.containsKey(id)) return Optional.ofNullable(recent.get(id));
+    }
+    try (var _ = changing.hold()) {
+      if (!locked(() -> diffs.contains(id))) return Optional.empty();
+      try {
+        SpooledDiff diff = SpooledDiff.of(files.examine(id));
+        unreadable.succeeded(id);
+        return Optional.of(locked(() -> remember(diff)));
+      } catch (IOException e) {
+        if (!(e instanceof SpoolFiles.DamagedException) && !unreadable.failed(id)) throw e;
+        lost(id, String.valueOf(e.getMessage()));
+        return Optional.empty();
+      }
+    }
+  }
+
+  /** The newest cut of this session in the spool (rule P3). */
+  Optional<Cut> newestCut(Session session) throws IOException {
+    for (Optional<DiffId> id; (id = locked(() -> diffs.last(session.number()))).isPresent(); ) {
+      if (find(id.get()).isEmpty()) continue;
+      DiffSidecar sidecar = files.sidecar(id.get());
+      return Optional.of(sidecar.end())
+          .filter(_ -> sidecar.session().uuid().equals(session.uuid()));
+    }
+    return Optional.empty();
   }
 
   /** Opened when a new diff arrives that the archive may need. */
   Gate arrivals(String archive) {
+    return locked(() -> recipient(archive).arrivals);
+  }
+
+  /** The diff to offer to the archive next. */
+  Optional<DiffId> next(String archive) {
     try (var _ = lock.hold()) {
-      return arrivals.computeIfAbsent(archive, _ -> time.gate());
+      Recipient recipient = recipient(archive);
+      return recipient.oldestLacking().or(() -> recipient.wanted().first());
     }
   }
 
-  /** The oldest diff that the archive may not have yet. */
-  Optional<SpooledDiff> next(String archive) {
+  /**
+   * Called when the archive asks for the data of a diff. If it lacks one before its bookmark, it
+   * may lack others, for example because its disk was rolled back. They no longer come last.
+   */
+  void lacks(String archive, DiffId id) {
     try (var _ = lock.hold()) {
-      for (Map.Entry<SpooledDiff, Set<String>> one : diffs.entrySet()) {
-        if (!one.getValue().contains(archive)) return Optional.of(one.getKey());
-      }
-      return Optional.empty();
+      DiffIds bookmarked = recipient(archive).bookmarked;
+      if (bookmarked.contains(id)) bookmarked.clear();
     }
   }
 
-  /** The diffs that the archive may not have yet, in order. */
-  List<SpooledDiff> wantedBy(String archive) {
+  /**
+   * The diffs that an archive has not acknowledged to this process.
+   *
+   * @param oldest time of the oldest one after its bookmark; empty if there is none, or if it
+   *     cannot be read
+   */
+  record Backlog(int diffs, long bytes, Optional<Instant> oldest) {}
+
+  Backlog backlog(String archive) {
+    Optional<Instant> oldest = locked(() -> recipient(archive).oldestLacking()).flatMap(this::time);
     try (var _ = lock.hold()) {
-      return diffs.entrySet().stream()
-          .filter(one -> !one.getValue().contains(archive))
-          .map(Map.Entry::getKey)
-          .toList();
+      Recipient recipient = recipient(archive);
+      int wanted = recipient.wanted().size();
+      return wanted == 0
+          ? new Backlog(0, 0, Optional.empty())
+          : new Backlog(wanted, Math.max(0, bytes - recipient.settledBytes), oldest);
     }
   }
 
-  /** The diffs that this archive still needs, although the other one has them already, in order. */
-  List<SpooledDiff> waitingFor(String archive, String other) {
-    try (var _ = lock.hold()) {
-      return diffs.entrySet().stream()
-          .filter(one -> !one.getValue().contains(archive) && one.getValue().contains(other))
-          .map(Map.Entry::getKey)
-          .filter(diff -> !unwanted.contains(diff))
-          .toList();
+  private Optional<Instant> time(DiffId id) {
+    try {
+      return find(id).map(diff -> diff.end().time());
+    } catch (IOException e) {
+      return Optional.empty(); // The sender reports the error.
     }
   }
 
-  /** The archives for which the diffs were received. Some may not belong to the volume any more. */
-  Set<String> archives() {
-    try (var _ = lock.hold()) {
-      Set<String> archives = new TreeSet<>();
-      diffs.keySet().forEach(diff -> archives.addAll(diff.archives()));
-      return archives;
-    }
+  /** The diffs that this archive still needs, although the other one has acknowledged them. */
+  DiffIds waitingFor(String archive, String other) {
+    return locked(
+        () -> recipient(other).settled.without(recipient(archive).settled).without(unwanted));
+  }
+
+  /**
+   * The archives for which diffs stay that another archive has acknowledged. Some may not belong to
+   * the volume any more.
+   */
+  Set<String> awaited() {
+    return locked(() -> new TreeSet<>(awaited));
   }
 
   /**
@@ -173,7 +246,22 @@ final class Spool {
    *     (rule X2)
    */
   void delivered(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
-    settle(diff, archive, archives);
+    try (var _ = changing.hold()) {
+      Fate fate = fate(diff, archive, archives);
+      if (fate == Fate.STAYS) {
+        dueBookmark(archive, diff.id()).ifPresent(id -> files.writeBookmark(archive, id));
+        return;
+      }
+      boolean gone = false;
+      try {
+        if (fate == Fate.IS_PUT_ASIDE) files.moveAside(diff);
+        else files.delete(diff);
+        gone = true;
+      } finally {
+        if (gone) forget(diff.id(), diff.fileBytes());
+        else offerAgain(diff, archive);
+      }
+    }
   }
 
   /**
@@ -181,32 +269,8 @@ final class Spool {
    * aside.
    */
   void refused(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
-    try (var _ = lock.hold()) {
-      unwanted.add(diff);
-    }
-    settle(diff, archive, archives);
-  }
-
-  private void settle(SpooledDiff diff, String archive, Collection<String> archives)
-      throws IOException {
-    try (var _ = changing.hold()) {
-      settleAlone(diff, archive, archives);
-    }
-  }
-
-  /** Called when the diff's files are damaged: no archive can get it from here any more. */
-  void lost(SpooledDiff diff, String why) throws IOException {
-    try (var _ = changing.hold()) {
-      if (find(diff.session(), diff.gid()).isEmpty()) return;
-      files.putAside(diff, why);
-      forget(diff);
-      losses.incrementAndGet();
-    }
-  }
-
-  /** Number of lost diffs since the start of this process. */
-  int losses() {
-    return losses.get();
+    locked(() -> diffs.contains(diff.id()) && unwanted.add(diff.id()));
+    delivered(diff, archive, archives);
   }
 
   /** The next step for a diff after the answer of an archive. */
@@ -216,39 +280,67 @@ final class Spool {
     IS_PUT_ASIDE
   }
 
-  private void settleAlone(SpooledDiff diff, String archive, Collection<String> archives)
-      throws IOException {
-    Fate fate = fate(diff, archive, archives);
-    if (fate == Fate.STAYS) return;
-    boolean gone = false;
-    try {
-      if (fate == Fate.IS_PUT_ASIDE) files.moveAside(diff);
-      else files.delete(diff);
-      gone = true;
-    } finally {
-      if (gone) forget(diff);
-      else offerAgain(diff, archive);
-    }
-  }
-
   private Fate fate(SpooledDiff diff, String archive, Collection<String> archives) {
     try (var _ = lock.hold()) {
-      Set<String> settled = diffs.get(diff);
-      if (settled == null) return Fate.STAYS;
-      settled.add(archive);
-      if (!settled.containsAll(archives) || !settled.containsAll(diff.archives()))
-        return Fate.STAYS;
-      return unwanted.contains(diff) ? Fate.IS_PUT_ASIDE : Fate.GOES;
+      DiffId id = diff.id();
+      if (!diffs.contains(id)) return Fate.STAYS;
+      Recipient recipient = recipient(archive);
+      if (recipient.settled.add(id)) recipient.settledBytes += diff.fileBytes();
+      Set<String> missing = new TreeSet<>(archives);
+      missing.addAll(diff.archives());
+      missing.removeIf(one -> recipient(one).settled.contains(id));
+      awaited.addAll(missing);
+      if (!missing.isEmpty()) return Fate.STAYS;
+      return unwanted.contains(id) ? Fate.IS_PUT_ASIDE : Fate.GOES;
     }
   }
 
-  private void forget(SpooledDiff diff) {
+  /** The archive's new bookmark, if it is time to write one. */
+  private Optional<DiffId> dueBookmark(String archive, DiffId acknowledged) {
     try (var _ = lock.hold()) {
-      diffs.remove(diff);
-      bytes -= diff.fileBytes();
-      goneBytes += diff.fileBytes();
-      unwanted.remove(diff);
+      Recipient recipient = recipient(archive);
+      if (recipient.bookmarked.contains(acknowledged) || ++recipient.sinceBookmark < BOOKMARK_EVERY)
+        return Optional.empty();
+      recipient.sinceBookmark = 0;
+      return recipient.oldestLacking().or(() -> Optional.of(acknowledged));
     }
+  }
+
+  /** Called when the diff's files are damaged: no archive can get it from here any more. */
+  void lost(DiffId id, String why) throws IOException {
+    try (var _ = changing.hold()) {
+      if (!locked(() -> diffs.contains(id))) return;
+      long foundBytes = files.putAside(id, why);
+      // Count it first: whoever sees that the diff is gone must not take it for delivered.
+      losses.incrementAndGet();
+      forget(id, locked(() -> recent.containsKey(id) ? recent.get(id).fileBytes() : foundBytes));
+    }
+  }
+
+  /** Number of lost diffs since the start of this process. */
+  int losses() {
+    return losses.get();
+  }
+
+  private void forget(DiffId id, long fileBytes) {
+    unreadable.succeeded(id);
+    try (var _ = lock.hold()) {
+      diffs.remove(id);
+      recent.remove(id);
+      unwanted.remove(id);
+      for (Recipient recipient : recipients.values()) {
+        recipient.unsettle(id, fileBytes);
+        recipient.bookmarked.remove(id);
+      }
+      // The size of a damaged file may be wrong. An empty spool begins to count again.
+      long gone = diffs.isEmpty() ? bytes : Math.min(bytes, fileBytes);
+      bytes -= gone;
+      goneBytes += gone;
+      if (!diffs.isEmpty()) return;
+      awaited.clear();
+      recipients.values().forEach(recipient -> recipient.sinceBookmark = 0);
+    }
+    files.deleteBookmarks();
   }
 
   /**
@@ -257,25 +349,18 @@ final class Spool {
    */
   private void offerAgain(SpooledDiff diff, String archive) {
     try (var _ = lock.hold()) {
-      diffs.get(diff).remove(archive);
+      recipient(archive).unsettle(diff.id(), diff.fileBytes());
     }
   }
 
-  /** All archives have the log of the session up to this gid. */
-  Optional<Long> archivedUpTo(int session, long receivedGid) {
-    try (var _ = lock.hold()) {
-      for (SpooledDiff diff : diffs.keySet()) {
-        if (diff.session() == session && diff.gid() <= receivedGid)
-          return Optional.of(diff.diff().from().begin());
-      }
-      return Optional.of(receivedGid);
-    }
+  /** All archives have the log of the session up to this gid, unless diffs were {@link #lost}. */
+  long archivedUpTo(int session, long receivedGid) {
+    return locked(() ->
+        diffs.first(session).map(id -> Math.min(id.gid() - 1, receivedGid)).orElse(receivedGid));
   }
 
   int count() {
-    try (var _ = lock.hold()) {
-      return diffs.size();
-    }
+    return locked(diffs::size);
   }
 
   /** Measures how fast diffs arrive and leave. */
@@ -286,8 +371,12 @@ final class Spool {
   }
 
   long bytes() {
+    return locked(() -> bytes);
+  }
+
+  private <T> T locked(Supplier<T> action) {
     try (var _ = lock.hold()) {
-      return bytes;
+      return action.get();
     }
   }
 }

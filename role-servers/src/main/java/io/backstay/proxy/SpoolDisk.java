@@ -13,11 +13,16 @@ import java.util.Optional;
  * @param volumes a live view of all volumes
  */
 record SpoolDisk(Directory directory, Collection<OpenVolume> volumes) {
-  /** Whether the diffs of all volumes use more space than is left on the disk. */
+  /** A wdiff and its sidecar. */
+  private static final int INODES_PER_DIFF = 2;
+
+  /** Whether the diffs of all volumes use more space or more inodes than are left on the disk. */
   boolean isHalfFull() {
     try {
       long spooled = volumes.stream().mapToLong(volume -> volume.spool().bytes()).sum();
-      return spooled > directory.usableBytes();
+      long diffs = volumes.stream().mapToLong(volume -> volume.spool().count()).sum();
+      return spooled > directory.usableBytes()
+          || directory.inodes().filter(its -> diffs * INODES_PER_DIFF > its.free()).isPresent();
     } catch (IOException e) {
       return false;
     }

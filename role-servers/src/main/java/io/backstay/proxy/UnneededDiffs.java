@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.slf4j.Logger;
@@ -53,7 +54,7 @@ final class UnneededDiffs {
    *
    * @param sinceNanos when this process first saw this diff as missing, by the monotonic clock
    */
-  private record Oldest(SpooledDiff diff, long sinceNanos) {}
+  private record Oldest(DiffId diff, long sinceNanos) {}
 
   /**
    * @param archive that keeps its diffs
@@ -71,7 +72,7 @@ final class UnneededDiffs {
     lookedNanos = parts.time().nanos();
     try {
       ProtectionRecord record = volume.record();
-      Set<String> others = volume.spool().archives();
+      Set<String> others = volume.spool().awaited();
       others.addAll(record.copies());
       others.remove(archive);
       for (String other : others) look(record, other);
@@ -86,15 +87,15 @@ final class UnneededDiffs {
   private void look(ProtectionRecord record, String other)
       throws RefusedException, IOException, InterruptedException {
     if (volume.takes(other)) behind.remove(other);
-    List<SpooledDiff> waiting = volume.spool().waitingFor(other, archive);
+    DiffIds waiting = volume.spool().waitingFor(other, archive);
     if (waiting.isEmpty()) return;
     // The other archive does not belong to the volume any more, so these diffs are not needed for
     // it. It is enough that the remaining archives have them (rule R9).
     if (!record.copies().contains(other)) {
-      letGo(record, other, waiting.subList(0, Math.min(AT_ONCE, waiting.size())));
+      letGo(record, other, waiting.stream().limit(AT_ONCE).toList());
       return;
     }
-    SpooledDiff first = waiting.getFirst();
+    DiffId first = waiting.first().orElseThrow();
     long now = parts.time().nanos();
     Oldest since =
         oldest.compute(
@@ -108,28 +109,32 @@ final class UnneededDiffs {
             || !volume.takes(other) && volume.isDiskHalfFull();
     if (!leave) return;
     TreeSet<Long> points = pointsFrom(first.gid());
-    Map<Integer, Long> newest = new HashMap<>();
-    for (SpooledDiff diff : waiting) newest.put(diff.session(), diff.gid());
-    List<SpooledDiff> going =
+    List<DiffId> going =
         waiting.stream()
-            .filter(diff -> isInAPoint(diff, points, newest.get(diff.session())))
+            .filter(
+                diff -> isInAPoint(diff, points, waiting.last(diff.session()).orElseThrow().gid()))
             .limit(AT_ONCE)
             .toList();
     if (going.isEmpty()) return;
-    if (!behind.contains(other)) leaveBehind(other, first.diff().from().begin(), points.first());
+    if (!behind.contains(other)) leaveBehind(other, first.gid() - 1, points.first());
     letGo(record, other, going);
+    // The archive has made no progress, so the diffs after these have no further time.
+    going.forEach(waiting::remove);
+    waiting.first().ifPresent(next -> oldest.put(other, new Oldest(next, since.sinceNanos())));
   }
 
-  private void letGo(ProtectionRecord record, String other, List<SpooledDiff> going)
-      throws IOException {
-    for (SpooledDiff diff : going) volume.spool().delivered(diff, other, record.archives());
+  private void letGo(ProtectionRecord record, String other, List<DiffId> going) throws IOException {
+    for (DiffId id : going) {
+      Optional<SpooledDiff> diff = volume.spool().find(id);
+      if (diff.isPresent()) volume.spool().delivered(diff.get(), other, record.archives());
+    }
     volume.moved().open();
   }
 
   /**
    * @param newest highest gid of a point in the same session: such a point contains the diff
    */
-  private static boolean isInAPoint(SpooledDiff diff, TreeSet<Long> points, long newest) {
+  private static boolean isInAPoint(DiffId diff, TreeSet<Long> points, long newest) {
     Long point = points.ceiling(diff.gid());
     return point != null && point <= newest;
   }

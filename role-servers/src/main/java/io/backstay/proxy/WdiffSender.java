@@ -84,7 +84,7 @@ final class WdiffSender implements Runnable {
     }
   }
 
-  private Optional<SpooledDiff> next() {
+  private Optional<DiffId> next() {
     return volume.spool().next(archive);
   }
 
@@ -104,8 +104,10 @@ final class WdiffSender implements Runnable {
       // A new record needs a new conversation, so that both sides use the newest one (rule M3).
       while (!stopped && volume.recordVersion() == recordVersion) {
         relief.look();
-        Optional<SpooledDiff> diff = next();
-        if (diff.isPresent()) {
+        Optional<DiffId> next = next();
+        if (next.isPresent()) {
+          Optional<SpooledDiff> diff = volume.spool().find(next.get());
+          if (diff.isEmpty()) continue; // It was damaged, and has left the spool.
           if (!offer(channel, diff.get(), pace)) return moved;
           moved = true;
           succeeded();
@@ -174,7 +176,11 @@ final class WdiffSender implements Runnable {
     try {
       verdict =
           transfer.offer(
-              volume.spool().files().sidecar(diff), () -> volume.spool().files().open(diff));
+              volume.spool().files().sidecar(diff.id()),
+              () -> {
+                volume.spool().lacks(archive, diff.id());
+                return volume.spool().files().open(diff);
+              });
     } catch (ChannelClosedException e) {
       throw e;
     } catch (IOException | IllegalArgumentException e) {
@@ -193,7 +199,8 @@ final class WdiffSender implements Runnable {
   private boolean isLost(SpooledDiff diff) throws IOException {
     Optional<String> damage = damage(diff);
     if (damage.isEmpty()) return false;
-    volume.spool().lost(diff, damage.get());
+    volume.spool().lost(diff.id(), damage.get());
+    unreadable.succeeded(diff);
     volume.moved().open();
     return true;
   }
@@ -223,7 +230,7 @@ final class WdiffSender implements Runnable {
             "volume {}: {} accepts no more diffs of session {}: {}",
             volume.name(),
             archive,
-            diff.session(),
+            diff.id().session(),
             verdict.found());
         yield never(diff, archives, RefusalCode.OTHER_LOG, verdict.found());
       }
@@ -251,7 +258,7 @@ final class WdiffSender implements Runnable {
    */
   private boolean never(SpooledDiff diff, List<String> archives, RefusalCode code, String found)
       throws IOException {
-    volume.contradicted(diff.session(), code, "%s: %s".formatted(archive, found));
+    volume.contradicted(diff.id().session(), code, "%s: %s".formatted(archive, found));
     volume.spool().refused(diff, archive, archives);
     return true;
   }
@@ -295,18 +302,17 @@ final class WdiffSender implements Runnable {
     kick();
   }
 
+  boolean hasEnded() {
+    return !thread.isAlive();
+  }
+
   void join() throws InterruptedException {
     thread.join();
   }
 
   Reply.Delivery facts() {
-    List<SpooledDiff> wanted = volume.spool().wantedBy(archive);
+    Spool.Backlog backlog = volume.spool().backlog(archive);
     return new Reply.Delivery(
-        archive,
-        wanted.size(),
-        wanted.stream().mapToLong(SpooledDiff::fileBytes).sum(),
-        wanted.stream().findFirst().map(SpooledDiff::time),
-        failingSince,
-        trouble);
+        archive, backlog.diffs(), backlog.bytes(), backlog.oldest(), failingSince, trouble);
   }
 }

@@ -119,6 +119,8 @@ final class WlogIntake {
   private void interval(Cut begin, Cut end) throws IOException, InterruptedException {
     if (begin.session() != session.number())
       throw new IOException("%s is not a cut of %s".formatted(begin, session));
+    if (end.session() != begin.session() || end.gid() != begin.gid() + 1)
+      throw new IOException("%s is not the cut after %s".formatted(end, begin));
     long bytes = Interval.bytes(begin, end);
     if (bytes > received.bufferBytes())
       throw new IOException(

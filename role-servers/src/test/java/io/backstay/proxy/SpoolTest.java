@@ -1,5 +1,6 @@
 package io.backstay.proxy;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,6 +14,7 @@ import io.backstay.proxy.IntervalConverter.Converted;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
@@ -21,6 +23,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -32,6 +35,8 @@ import org.junit.jupiter.api.Test;
 
 class SpoolTest {
   private static final List<String> ARCHIVES = List.of("a0");
+  private static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
+  private static final int BACKLOG = Spool.BOOKMARK_EVERY + 10;
   private final MemoryDisk disk = new MemoryDisk();
 
   /**
@@ -43,7 +48,7 @@ class SpoolTest {
     for (int i = 0; i < 100; i++) {
       Spool spool = Spool.open("vol0", directory(), Time.system());
       add(spool, 2L * i);
-      SpooledDiff delivered = spool.wantedBy("a0").getFirst();
+      SpooledDiff delivered = next(spool, "a0");
       spool.delivered(delivered, "a0", ARCHIVES);
       disk.powerLoss(random);
       assertThat(withoutSidecar()).isEmpty();
@@ -66,11 +71,11 @@ class SpoolTest {
       while (again.getFirst().isAlive() && again.getFirst().getState() != Thread.State.WAITING)
         Thread.onSpinWait();
     });
-    spool.delivered(spool.wantedBy("a0").getFirst(), "a0", ARCHIVES);
+    spool.delivered(next(spool, "a0"), "a0", ARCHIVES);
     again.getFirst().join();
     assertThat(withoutSidecar()).isEmpty();
-    assertThat(spool.files().sidecar(spool.wantedBy("a0").getFirst()).end()).isEqualTo(cut(7));
-    spool.files().open(spool.wantedBy("a0").getFirst()).close();
+    assertThat(spool.files().sidecar(next(spool, "a0").id()).end()).isEqualTo(cut(7));
+    spool.files().open(next(spool, "a0")).close();
   }
 
   /** Rule X2: once, after a disk error, the diff stayed but was never offered again. */
@@ -78,11 +83,11 @@ class SpoolTest {
   void whatCannotBePutAsideNowIsOfferedAgain() throws IOException {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
-    SpooledDiff refused = spool.wantedBy("a0").getFirst();
+    SpooledDiff refused = next(spool, "a0");
     disk.failNextFlush("/spool");
     assertThatThrownBy(() -> spool.refused(refused, "a0", ARCHIVES))
         .isInstanceOf(IOException.class);
-    assertThat(spool.wantedBy("a0")).containsExactly(refused);
+    assertThat(next(spool, "a0")).isEqualTo(refused);
     spool.refused(refused, "a0", ARCHIVES);
     assertThat(spool.files().putAside()).isEqualTo(1);
   }
@@ -92,13 +97,13 @@ class SpoolTest {
   void whatIsPutAsideStaysUntilSomebodyDeletesIt() throws IOException {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
-    SpooledDiff refused = spool.wantedBy("a0").getFirst();
+    SpooledDiff refused = next(spool, "a0");
     spool.refused(refused, "a0", ARCHIVES);
     String name = "aside-" + refused.diff().fileName();
     assertThat(directory().list()).containsExactly(name);
     spool = Spool.open("vol0", directory(), Time.system());
     assertThat(spool.files().putAside()).isEqualTo(1);
-    assertThat(spool.wantedBy("a0")).isEmpty();
+    assertThat(spool.next("a0")).isEmpty();
     directory().delete(name);
     assertThat(spool.files().putAside()).isZero();
   }
@@ -109,17 +114,100 @@ class SpoolTest {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
     add(spool, 8);
-    SpooledDiff bad = spool.wantedBy("a0").getFirst();
-    disk.failReads("/spool/" + bad.sidecarName(), 0, Long.MAX_VALUE);
-    assertThatThrownBy(() -> Spool.open("vol0", directory(), Time.system()))
+    SpooledDiff bad = next(spool, "a0");
+    disk.failReads("/spool/" + bad.id().sidecarName(), 0, Long.MAX_VALUE);
+    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    Spool again = Spool.open("vol0", directory(), time);
+    assertThatThrownBy(() -> again.find(bad.id()))
         .as("it may be read a moment later")
         .isInstanceOf(IOException.class);
-    spool = Spool.openReadable("vol0", directory(), Time.system());
-    assertThat(spool.wantedBy("a0")).extracting(SpooledDiff::gid).containsExactly(9L);
+    time.advance(Duration.ofMinutes(2));
+    assertThat(again.find(bad.id())).isEmpty();
+    assertThat(again.losses()).isEqualTo(1);
+    assertThat(next(again, "a0").id().gid()).isEqualTo(9);
     assertThat(directory().list())
-        .contains("damaged-" + bad.diff().fileName(), "damaged-" + bad.sidecarName());
-    spool = Spool.open("vol0", directory(), Time.system());
-    assertThat(spool.count()).isEqualTo(1);
+        .contains("damaged-" + bad.diff().fileName(), "damaged-" + bad.id().sidecarName());
+    assertThat(open().count()).isEqualTo(1);
+  }
+
+  /** Otherwise the storage would be told that the proxy has it, and would release its log. */
+  @Test
+  void aDiffThatWasDamagedDuringARestartDoesNotCountAsStored() throws IOException {
+    Spool spool = open();
+    for (int gid = 0; gid < 2; gid++) add(spool, gid);
+    directory().publish(next(spool, "a0").diff().fileName(), new byte[100]);
+    directory().publish(new DiffId(1, 2).sidecarName(), new byte[100]);
+    spool = open();
+    assertThat(spool.find(new DiffId(1, 1))).isEmpty();
+    assertThat(spool.newestCut(SESSION)).isEmpty();
+    assertThat(spool.losses()).isEqualTo(2);
+    assertThat(spool.bytes()).isZero();
+    assertThat(directory().list()).hasSize(4).allMatch(name -> name.startsWith("damaged-"));
+  }
+
+  /** Rule G1. */
+  @Test
+  void aRestartReadsNoSidecarAndSendsNewDiffsBeforeTheAcknowledgedOnes() throws IOException {
+    backlogForA1();
+    List<String> reads = new ArrayList<>();
+    disk.beforeEachOperation(operation -> {
+      if (operation.startsWith("read") && operation.endsWith(".side")) reads.add(operation);
+    });
+    Spool spool = open();
+    assertThat(reads).isEmpty();
+    assertThat(spool.next("a0")).contains(new DiffId(1, Spool.BOOKMARK_EVERY + 1));
+    assertThat(spool.backlog("a0").oldest()).contains(cut(Spool.BOOKMARK_EVERY + 1).time());
+    assertThat(spool.backlog("a1"))
+        .isEqualTo(new Spool.Backlog(BACKLOG, 8192L * BACKLOG, Optional.of(cut(1).time())));
+  }
+
+  /** Rule G1: the archive may have been rolled back since the bookmark was written. */
+  @Test
+  void noDiffIsDeletedOnTheWordOfABookmark() throws IOException {
+    backlogForA1();
+    Spool spool = open();
+    assertThat(deliverAll(spool, "a1")).isEqualTo(BACKLOG);
+    assertThat(spool.count()).isEqualTo(BACKLOG);
+    assertThat(spool.archivedUpTo(1, BACKLOG)).isZero();
+    spool.lacks("a0", new DiffId(1, 1));
+    assertThat(spool.next("a0")).contains(new DiffId(1, 1));
+    assertThat(deliverAll(spool, "a0")).isEqualTo(BACKLOG);
+    assertThat(directory().list()).isEmpty();
+  }
+
+  @Test
+  void aWrongOrDamagedBookmarkSkipsNoDiff() throws IOException {
+    for (String content : List.of("1-999998-999999.side", "garbage", "")) {
+      Spool spool = open();
+      for (int gid = 0; gid < 3; gid++) add(spool, gid);
+      directory().publish("bookmark-a0", content.getBytes(US_ASCII));
+      assertThat(deliverAll(open(), "a1")).isEqualTo(3);
+      spool = open();
+      assertThat(deliverAll(spool, "a0") + deliverAll(spool, "a1")).isEqualTo(6);
+      assertThat(directory().list()).isEmpty();
+    }
+  }
+
+  /** a0 has all diffs, and a1 has none. */
+  private void backlogForA1() throws IOException {
+    Spool spool = open();
+    for (int gid = 0; gid < BACKLOG; gid++) add(spool, gid);
+    deliverAll(spool, "a0");
+  }
+
+  private static int deliverAll(Spool spool, String archive) throws IOException {
+    int count = 0;
+    for (; spool.next(archive).isPresent(); count++)
+      spool.delivered(next(spool, archive), archive, List.of("a0", "a1"));
+    return count;
+  }
+
+  private Spool open() throws IOException {
+    return Spool.open("vol0", directory(), Time.system());
+  }
+
+  private static SpooledDiff next(Spool spool, String archive) throws IOException {
+    return spool.find(spool.next(archive).orElseThrow()).orElseThrow();
   }
 
   private static void addAgain(Spool spool, long gid) {
@@ -151,7 +239,7 @@ class SpoolTest {
     DiffSidecar sidecar =
         new DiffSidecar(
             "vol0",
-            new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0),
+            SESSION,
             Snap.clean(gid),
             Snap.clean(gid + 1),
             cut(gid),

@@ -17,6 +17,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -163,6 +164,29 @@ class ReplicationTest extends TwoArchives {
     assertThat(replicated().way()).isEqualTo(Way.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
+  }
+
+  /** Rules R4 and G10. Once, only 200 diffs were released every 7 days. */
+  @Test
+  void afterSevenDaysTheWholeBacklogOfADeadArchiveIsReleased() throws Exception {
+    begin();
+    synchronize();
+    group.otherArchive.die();
+    for (int i = 0; i < 210; i++) {
+      source.putRandom(0, 512);
+      group.storage.start("run/many" + i, 0, new Work.Snapshot(Optional.empty()));
+      group.storage.await("run/many" + i);
+    }
+    snapshots(1);
+    int all = spooled();
+    assertThat(all).isGreaterThan(210);
+    // Time passes in steps, and stops when the first diffs are released.
+    LoggedSource.await(() -> {
+      if (spooled() < all) return true;
+      time.pass(Duration.ofMinutes(30));
+      return false;
+    });
+    LoggedSource.await(() -> spooled() == 0);
   }
 
   /**

@@ -22,13 +22,14 @@ abstract class TwoArchives {
   static final int BYTES = 12 * MIB;
   static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
 
+  final JumpingTime time = new JumpingTime(FasterTime.by(20));
   TwinGroup group;
   LoggedSource source;
   private int operations;
   ProtectionRecord record;
 
   void begin() throws Exception {
-    group = new TwinGroup(FasterTime.by(20));
+    group = new TwinGroup(time);
     source = new LoggedSource(group, BYTES);
     group.start();
     group.proxy.start();

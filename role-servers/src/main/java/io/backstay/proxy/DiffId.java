@@ -1,0 +1,39 @@
+package io.backstay.proxy;
+
+import io.backstay.chain.Diff;
+import io.backstay.wdiff.DiffSidecar;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Identifies a diff in a spool. It leads from the previous gid to {@code gid}, because the gids of
+ * cuts are consecutive (rule M1).
+ */
+record DiffId(int session, long gid) implements Comparable<DiffId> {
+  private static final Pattern SIDECAR = Pattern.compile("(\\d{1,9})-\\d+-(\\d{1,18})\\.side");
+
+  /** Empty if no proxy gives a sidecar this name. */
+  static Optional<DiffId> ofSidecar(String name) {
+    Matcher parts = SIDECAR.matcher(name);
+    if (!parts.matches()) return Optional.empty();
+    return Optional.of(new DiffId(Integer.parseInt(parts.group(1)), Long.parseLong(parts.group(2))))
+        .filter(id -> id.sidecarName().equals(name));
+  }
+
+  String sidecarName() {
+    return session + "-" + (gid - 1) + "-" + gid + DiffSidecar.SUFFIX;
+  }
+
+  /** Whether the wdiff has the gids of this diff. Its name does not contain the session. */
+  boolean hasGidsOf(Diff diff) {
+    return diff.isClean() && diff.from().begin() == gid - 1 && diff.to().begin() == gid;
+  }
+
+  /** Ordered by the volume's history. */
+  @Override
+  public int compareTo(DiffId other) {
+    if (session != other.session) return Integer.compare(session, other.session);
+    return Long.compare(gid, other.gid);
+  }
+}
