@@ -35,7 +35,7 @@ public final class CutFeed {
   }
 
   /** The next cut. Empty if there is none yet, or if {@code cut} belongs to another session. */
-  public Optional<Cut> after(Cut cut) {
+  public Optional<Cut> after(Cut cut) throws IOException {
     return cuts.after(cut);
   }
 
@@ -48,7 +48,7 @@ public final class CutFeed {
    * Whether another server has a cut that this log lacks: a newer one, or a different one with the
    * same gid.
    */
-  public boolean lacks(Cut known) {
+  public boolean lacks(Cut known) throws IOException {
     return cuts.lacks(known);
   }
 

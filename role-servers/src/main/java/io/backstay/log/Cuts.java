@@ -21,7 +21,7 @@ import java.util.random.RandomGenerator;
  *
  * <p>The newest cut is always kept, even if it belongs to an earlier session, because gids are
  * never reused. Other cuts of the current session are kept as long as their log. If their log was
- * lost, the cuts that users asked for are kept for ever.
+ * lost, the newest snapshots are kept until the next session begins.
  */
 final class Cuts {
   private final Guard lock = new Guard();
@@ -30,7 +30,7 @@ final class Cuts {
   private Session session;
   private Optional<Cut> newest = Optional.empty();
   private Optional<Overflow> overflow = Optional.empty();
-  private List<Cut> kept = new ArrayList<>();
+  private KeptCuts kept;
   private Optional<Duration> clockSet = Optional.empty();
 
   /**
@@ -45,18 +45,17 @@ final class Cuts {
       Optional<String> operation,
       long volumeBytes) {}
 
-  private Cuts(CutsFile file, List<CutsEntry> entries, RandomGenerator random) throws IOException {
+  private Cuts(CutsFile file, RandomGenerator random) {
     this.file = file;
     this.random = random;
-    for (CutsEntry entry : entries) take(entry);
-    if (session == null) throw new IOException("the file of cuts names no session");
+    this.kept = new KeptCuts(file);
   }
 
   /** Creates the file of a new volume, in its local session. */
   static void create(Directory directory, SessionUuid uuid, long lsid) throws IOException {
     CutsFile file = new CutsFile(directory);
-    file.publish(
-        List.of(CutsEntry.begin(new Session(0, uuid, Optional.empty(), lsid), Optional.empty())));
+    file.publish(sink ->
+        sink.take(CutsEntry.begin(new Session(0, uuid, Optional.empty(), lsid), Optional.empty())));
     file.giveUp();
   }
 
@@ -68,9 +67,10 @@ final class Cuts {
    */
   static Cuts open(Directory directory, RandomGenerator random) throws IOException {
     CutsFile file = new CutsFile(directory);
-    List<CutsEntry> entries = file.read();
-    Cuts cuts = new Cuts(file, entries, random);
-    if (entries.size() > 1) file.publish(cuts.whole());
+    Cuts cuts = new Cuts(file, random);
+    long entries = file.read(cuts::take);
+    if (cuts.session == null) throw new IOException("the file of cuts names no session");
+    if (entries > 1) file.publish(cuts::writeAll);
     file.giveUp();
     return cuts;
   }
@@ -90,11 +90,12 @@ final class Cuts {
         .ifPresent(begun -> {
           session = begun;
           overflow = Optional.empty();
-          kept = new ArrayList<>();
+          kept = new KeptCuts(file);
         });
-    entry.cut().ifPresent(this::take);
-    entry.further().forEach(this::take);
-    if (entry.overflow().isPresent()) overflow = entry.overflow();
+    entry.allCuts().forEach(this::take);
+    if (entry.overflow().isEmpty()) return;
+    overflow = entry.overflow();
+    kept.forgetPaged();
   }
 
   private void take(Cut cut) {
@@ -104,25 +105,32 @@ final class Cuts {
 
   /** Writes all of these entries or none. */
   private void durable(List<CutsEntry> entries) throws IOException {
-    if (file.wantsPublishing() || entries.size() > 1) {
-      List<CutsEntry> all = whole();
-      all.addAll(entries);
-      file.publish(all);
+    CutsEntry first = entries.getFirst();
+    if (file.wantsPublishing(kept.count()) || entries.size() > 1) {
+      // A new session or an overflow needs no old cuts. So they work even if those are unreadable.
+      boolean endsLog = first.session().isPresent() || first.overflow().isPresent();
+      file.publish(sink -> {
+        if (endsLog) writeAll(sink, kept.withoutPaged());
+        else writeAll(sink);
+        for (CutsEntry entry : entries) sink.take(entry);
+      });
     } else {
-      file.append(entries.getFirst());
+      file.append(first);
     }
     entries.forEach(this::take);
   }
 
-  /** All current entries, in an order in which they can be read again. */
-  private List<CutsEntry> whole() {
-    List<CutsEntry> all = new ArrayList<>();
-    newest.filter(cut -> cut.session() != session.number()).map(CutsEntry::cut).ifPresent(all::add);
-    Optional<Cut> first = kept.stream().findFirst();
-    all.add(CutsEntry.begin(session, first));
-    kept.stream().skip(1).map(CutsEntry::cut).forEach(all::add);
-    overflow.map(CutsEntry::overflow).ifPresent(all::add);
-    return all;
+  /** Writes all current entries, in an order in which they can be read again. */
+  private void writeAll(CutsFile.Sink sink) throws IOException {
+    writeAll(sink, kept);
+  }
+
+  private void writeAll(CutsFile.Sink sink, KeptCuts cuts) throws IOException {
+    if (newest.isPresent() && newest.get().session() != session.number())
+      sink.take(CutsEntry.cut(newest.get()));
+    sink.take(CutsEntry.begin(session, cuts.oldest()));
+    cuts.writeAllButOldest(sink);
+    if (overflow.isPresent()) sink.take(CutsEntry.overflow(overflow.get()));
   }
 
   Session session() {
@@ -141,41 +149,41 @@ final class Cuts {
 
   /** The oldest stored cut of this session. Its log is also kept. */
   Optional<Cut> oldest() {
-    return locked(() -> kept.stream().findFirst());
+    return locked(() -> kept.oldest());
   }
 
   /** The cut of this session with the next gid. */
-  Optional<Cut> after(Cut cut) {
-    return locked(() -> {
-      if (kept.isEmpty() || cut.session() != session.number()) return Optional.empty();
-      // The gids of cuts are consecutive, and only the oldest cuts are removed (rule M1).
-      long index = cut.gid() + 1 - kept.getFirst().gid();
-      return index >= 0 && index < kept.size()
-          ? Optional.of(kept.get((int) index))
-          : Optional.empty();
-    });
+  Optional<Cut> after(Cut cut) throws IOException {
+    try (var _ = lock.hold()) {
+      return cut.session() == session.number() ? kept.find(cut.gid() + 1) : Optional.empty();
+    }
   }
 
-  /** The snapshot that was made for this operation. */
+  /**
+   * The snapshot that was made for this operation, if it is a recent one. An interrupted operation
+   * asks again at once.
+   */
   Optional<Cut> madeBy(String operation) {
     return locked(() ->
-        kept.stream().filter(cut -> cut.operation().equals(Optional.of(operation))).findFirst());
+        kept.recent().stream()
+            .filter(cut -> cut.operation().equals(Optional.of(operation)))
+            .findFirst());
   }
 
   /**
    * Whether another server has a cut that this log lacks: a newer one, or a different one with the
    * same gid.
    */
-  boolean lacks(Cut known) {
-    return locked(() -> {
+  boolean lacks(Cut known) throws IOException {
+    try (var _ = lock.hold()) {
       if (session.isLocal() || known.session() != session.number())
         return !session.isLocal() && known.session() > session.number();
       Cut last = newest.orElseThrow();
       // In this case, only this file is an older copy, and not the log and the data.
       if (overflow.filter(mark -> mark.keptUpTo() > last.lsid()).isPresent()) return false;
       return known.gid() > last.gid()
-          || kept.stream().anyMatch(cut -> cut.gid() == known.gid() && !cut.hasMark(known.mark()));
-    });
+          || kept.find(known.gid()).filter(cut -> !cut.hasMark(known.mark())).isPresent();
+    }
   }
 
   /** The newest cut of all sessions. */
@@ -202,13 +210,14 @@ final class Cuts {
     return locked(() ->
         new LogHistory(
             session,
-            List.copyOf(kept),
+            kept.recent(),
+            kept.count(),
             overflow.map(
                 mark -> new LogHistory.GivenUp(mark.keptUpTo(), mark.time(), mark.putBack()))));
   }
 
   int count() {
-    return locked(() -> kept.size());
+    return locked(() -> kept.count());
   }
 
   /** Set if the session's log was discarded: cuts that had not been sent can never be restored. */
@@ -314,7 +323,7 @@ final class Cuts {
   private void giveUp(Overflow mark) throws IOException {
     try (var _ = lock.hold()) {
       durable(List.of(CutsEntry.overflow(mark)));
-      kept.removeIf(cut -> !cut.explicit() && !cut.equals(newest.orElseThrow()));
+      kept.keepOnly(cut -> cut.explicit() || cut.equals(newest.orElseThrow()));
     }
   }
 
@@ -322,8 +331,10 @@ final class Cuts {
    * Removes the cuts before this lsid, because their log was sent and is not kept any more. The
    * newest cut stays.
    */
-  void forgetBelow(long oldest) {
-    locked(() -> kept.removeIf(cut -> cut.lsid() < oldest && !cut.equals(newest.orElseThrow())));
+  void forgetBelow(long oldest) throws IOException {
+    try (var _ = lock.hold()) {
+      kept.forgetBelow(oldest);
+    }
   }
 
   void close() {

@@ -6,6 +6,7 @@ import io.backstay.model.Session;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * One change of a volume's sessions and cuts: a session begins (with its first cut, unless it is
@@ -38,6 +39,11 @@ record CutsEntry(
     further = further == null ? List.of() : List.copyOf(further);
     if (session.isEmpty() && cut.isEmpty() && overflow.isEmpty())
       throw new IllegalArgumentException("an entry without content");
+  }
+
+  /** Its cuts, in order. */
+  List<Cut> allCuts() {
+    return Stream.concat(cut.stream(), further.stream()).toList();
   }
 
   static CutsEntry begin(Session session, Optional<Cut> cut) {

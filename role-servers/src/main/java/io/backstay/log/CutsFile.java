@@ -1,5 +1,6 @@
 package io.backstay.log;
 
+import io.backstay.model.Cut;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
@@ -10,7 +11,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,14 +57,53 @@ final class CutsFile {
   private static final int ENTRY_MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'U' << 24;
   private static final int BODY_BYTES_MAX = 65536;
 
-  /** Maximum growth before the file is written again without old entries. */
-  private static final int GROWTH_BYTES_MAX = 1 << 20;
+  /**
+   * The file is written again if it has more obsolete cuts than this, and more than needed ones.
+   */
+  static final int OBSOLETE_MAX = 4096;
+
+  private static final int WRITE_BYTES = 64 << 10;
+  private static final String TEMPORARY = NAME + ".tmp";
 
   private final Directory directory;
   private Optional<AppendFile> file = Optional.empty();
-  private long publishedBytes;
-  private long sizeBytes;
+  private Outline outline = new Outline();
   private boolean lostItsEnd;
+
+  /** What is known about the entries of a file. */
+  private static final class Outline {
+    /** Offsets of some entries, by the gid of their first cut. Gids ascend through the file. */
+    final TreeMap<Long, Long> offsets = new TreeMap<>();
+
+    long sizeBytes = HEADER_BYTES;
+
+    /** An entry without a cut counts as one. */
+    long cuts;
+
+    void note(CutsEntry entry, long offset) {
+      entry
+          .cut()
+          .map(Cut::gid)
+          .filter(gid -> offsets.isEmpty() || gid >= offsets.lastKey() + KeptCuts.RECENT_MAX)
+          .ifPresent(gid -> offsets.put(gid, offset));
+    }
+
+    void add(CutsEntry entry, int bytes) {
+      note(entry, sizeBytes);
+      sizeBytes += bytes;
+      cuts += 1 + entry.further().size();
+    }
+  }
+
+  /** Takes entries in the order of the file. */
+  interface Sink {
+    void take(CutsEntry entry) throws IOException;
+  }
+
+  /** Supplies the entries of a new file. It may call {@link #cuts}, which reads the old file. */
+  interface Content {
+    void writeTo(Sink sink) throws IOException;
+  }
 
   CutsFile(Directory directory) {
     this.directory = directory;
@@ -69,29 +111,59 @@ final class CutsFile {
 
   // ---- reading
 
-  /** The durable entries, in order. Changes nothing. */
-  List<CutsEntry> read() throws IOException {
-    if (!directory.has(NAME)) throw damaged("it is missing");
-    byte[] bytes = directory.read(NAME);
-    checkHeader(bytes);
-    List<CutsEntry> entries = new ArrayList<>();
-    int at = HEADER_BYTES;
-    while (at < bytes.length) {
-      Optional<byte[]> body = bodyAt(bytes, at);
-      if (body.isEmpty()) {
-        refuseDamage(bytes, at);
-        LOG.warn(
-            "removed {} bytes at the end of {} in {}: an interrupted, unacknowledged write",
-            bytes.length - at,
-            NAME,
-            directory.description());
-        lostItsEnd = true;
-        break;
+  /**
+   * Reads the durable entries, in order. Changes nothing.
+   *
+   * @return their number
+   */
+  long read(Sink sink) throws IOException {
+    try (FileWindow in = open()) {
+      checkHeader(in);
+      long entries = 0;
+      for (long at; (at = outline.sizeBytes) < in.sizeBytes(); entries++) {
+        Optional<byte[]> body = bodyAt(in, at);
+        if (body.isEmpty()) {
+          refuseDamage(in, at);
+          LOG.warn(
+              "removed {} bytes at the end of {} in {}: an interrupted, unacknowledged write",
+              in.sizeBytes() - at,
+              NAME,
+              directory.description());
+          lostItsEnd = true;
+          break;
+        }
+        CutsEntry entry = entry(body.get(), at);
+        outline.add(entry, ENTRY_HEADER_BYTES + body.get().length);
+        sink.take(entry);
       }
-      entries.add(entry(body.get(), at));
-      at += ENTRY_HEADER_BYTES + body.get().length;
+      return entries;
     }
-    return entries;
+  }
+
+  /** Reads this number of cuts with consecutive gids, which must all be in the file. */
+  List<Cut> cuts(long firstGid, int count) throws IOException {
+    List<Cut> found = new ArrayList<>();
+    Map.Entry<Long, Long> near = outline.offsets.floorEntry(firstGid);
+    try (FileWindow in = open()) {
+      for (long at = near == null ? HEADER_BYTES : near.getValue(); found.size() < count; ) {
+        Optional<byte[]> body = bodyAt(in, at);
+        if (body.isEmpty())
+          throw damaged(
+              "there is no valid entry at byte %d, on the way to gid %d"
+                  .formatted(at, firstGid + found.size()));
+        CutsEntry entry = entry(body.get(), at);
+        outline.note(entry, at);
+        for (Cut cut : entry.allCuts())
+          if (found.size() < count && cut.gid() == firstGid + found.size()) found.add(cut);
+        at += ENTRY_HEADER_BYTES + body.get().length;
+      }
+    }
+    return found;
+  }
+
+  private FileWindow open() throws IOException {
+    if (!directory.has(NAME)) throw damaged("it is missing");
+    return new FileWindow(directory.openDevice(NAME), ENTRY_HEADER_BYTES + BODY_BYTES_MAX);
   }
 
   /** Whether {@link #read} found an incomplete or damaged entry at the end. */
@@ -99,11 +171,10 @@ final class CutsFile {
     return lostItsEnd;
   }
 
-  private void checkHeader(byte[] bytes) throws IOException {
-    ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-    if (bytes.length < HEADER_BYTES
-        || in.getLong(0) != MAGIC
-        || in.getInt(12) != checksum(in.slice(0, 12)))
+  private void checkHeader(FileWindow window) throws IOException {
+    if (window.sizeBytes() < HEADER_BYTES) throw damaged("its header is incomplete");
+    ByteBuffer in = window.at(0, HEADER_BYTES);
+    if (in.getLong(0) != MAGIC || in.getInt(12) != checksum(in.slice(0, 12)))
       throw damaged("its header is not one of a file of cuts");
     if (in.getInt(8) != VERSION)
       throw new IOException(
@@ -111,7 +182,7 @@ final class CutsFile {
               .formatted(NAME, directory.description(), in.getInt(8), VERSION));
   }
 
-  private CutsEntry entry(byte[] body, int at) throws IOException {
+  private CutsEntry entry(byte[] body, long at) throws IOException {
     try {
       return Cbor.read(body, CutsEntry.class);
     } catch (MalformedFrameException e) {
@@ -120,9 +191,9 @@ final class CutsFile {
     }
   }
 
-  private void refuseDamage(byte[] bytes, int at) throws IOException {
-    for (int next = at + 1; next <= bytes.length - ENTRY_HEADER_BYTES; next++) {
-      if (bodyAt(bytes, next).isPresent()) {
+  private void refuseDamage(FileWindow in, long at) throws IOException {
+    for (long next = at + 1; next <= in.sizeBytes() - ENTRY_HEADER_BYTES; next++) {
+      if (bodyAt(in, next).isPresent()) {
         throw damaged(
             "there is no valid entry at byte %d, but one after it at byte %d, so this is not the end of an interrupted write"
                 .formatted(at, next));
@@ -130,17 +201,17 @@ final class CutsFile {
     }
   }
 
-  private static Optional<byte[]> bodyAt(byte[] bytes, int at) {
-    if (bytes.length - at < ENTRY_HEADER_BYTES) return Optional.empty();
-    ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-    int length = in.getInt(at + 4);
-    if (in.getInt(at) != ENTRY_MAGIC
-        || length < 1
-        || length > Math.min(BODY_BYTES_MAX, bytes.length - at - ENTRY_HEADER_BYTES))
+  private static Optional<byte[]> bodyAt(FileWindow window, long at) throws IOException {
+    long left = window.sizeBytes() - at - ENTRY_HEADER_BYTES;
+    if (left < 0) return Optional.empty();
+    ByteBuffer in = window.at(at, ENTRY_HEADER_BYTES);
+    int length = in.getInt(4);
+    if (in.getInt(0) != ENTRY_MAGIC || length < 1 || length > Math.min(BODY_BYTES_MAX, left))
       return Optional.empty();
+    in = window.at(at, ENTRY_HEADER_BYTES + length);
     byte[] body = new byte[length];
-    in.get(at + ENTRY_HEADER_BYTES, body);
-    return in.getInt(at + 8) == checksum(in.slice(at, 8), ByteBuffer.wrap(body))
+    in.get(ENTRY_HEADER_BYTES, body);
+    return in.getInt(8) == checksum(in.slice(0, 8), ByteBuffer.wrap(body))
         ? Optional.of(body)
         : Optional.empty();
   }
@@ -152,21 +223,40 @@ final class CutsFile {
   // ---- writing
 
   /** Replaces the file by one with these entries. Durable when this returns. */
-  void publish(List<CutsEntry> entries) throws IOException {
+  void publish(Content content) throws IOException {
     giveUp();
-    ByteArrayOutputStream whole = new ByteArrayOutputStream();
-    whole.writeBytes(header());
-    whole.writeBytes(bytes(entries));
-    directory.publish(NAME, whole.toByteArray());
+    Outline next = new Outline();
+    directory.delete(TEMPORARY);
+    try (AppendFile out = directory.append(TEMPORARY)) {
+      ByteArrayOutputStream gathered = new ByteArrayOutputStream();
+      gathered.writeBytes(header());
+      content.writeTo(entry -> {
+        if (gathered.size() >= WRITE_BYTES) {
+          out.append(ByteBuffer.wrap(gathered.toByteArray()));
+          gathered.reset();
+        }
+        byte[] bytes = bytes(entry);
+        gathered.writeBytes(bytes);
+        next.add(entry, bytes.length);
+      });
+      out.append(ByteBuffer.wrap(gathered.toByteArray()));
+      out.sync();
+    }
+    // If the rename fails, either file may have the name. Both contain all kept cuts.
+    outline = new Outline();
+    directory.rename(TEMPORARY, NAME);
+    outline = next;
+    directory.sync();
     file = Optional.of(directory.append(NAME));
-    publishedBytes = whole.size();
-    sizeBytes = whole.size();
   }
 
-  /** Whether {@link #publish} should be called instead of {@link #append}. */
-  boolean wantsPublishing() {
-    return file.isEmpty()
-        || sizeBytes - publishedBytes > Math.max(GROWTH_BYTES_MAX, publishedBytes);
+  /**
+   * Whether {@link #publish} should be called instead of {@link #append}.
+   *
+   * @param needed number of cuts that a new file would have
+   */
+  boolean wantsPublishing(int needed) {
+    return file.isEmpty() || outline.cuts - needed > Math.max(OBSOLETE_MAX, needed);
   }
 
   /**
@@ -176,12 +266,12 @@ final class CutsFile {
   void append(CutsEntry entry) throws IOException {
     AppendFile open =
         file.orElseThrow(() -> new IllegalStateException("append to a file after a failed write"));
-    byte[] bytes = bytes(List.of(entry));
+    byte[] bytes = bytes(entry);
     boolean durable = false;
     try {
       open.append(ByteBuffer.wrap(bytes));
       open.sync();
-      sizeBytes += bytes.length;
+      outline.add(entry, bytes.length);
       durable = true;
     } finally {
       if (!durable) giveUp();
@@ -204,17 +294,12 @@ final class CutsFile {
     return out.putInt(checksum(out.slice(0, 12))).array();
   }
 
-  private static byte[] bytes(List<CutsEntry> entries) {
-    ByteArrayOutputStream all = new ByteArrayOutputStream();
-    for (CutsEntry entry : entries) {
-      byte[] body = Cbor.write(entry);
-      ByteBuffer head = ByteBuffer.allocate(ENTRY_HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-      head.putInt(ENTRY_MAGIC).putInt(body.length);
-      head.putInt(checksum(head.slice(0, 8), ByteBuffer.wrap(body)));
-      all.writeBytes(head.array());
-      all.writeBytes(body);
-    }
-    return all.toByteArray();
+  private static byte[] bytes(CutsEntry entry) {
+    byte[] body = Cbor.write(entry);
+    ByteBuffer out =
+        ByteBuffer.allocate(ENTRY_HEADER_BYTES + body.length).order(ByteOrder.LITTLE_ENDIAN);
+    out.putInt(ENTRY_MAGIC).putInt(body.length);
+    return out.putInt(checksum(out.slice(0, 8), ByteBuffer.wrap(body))).put(body).array();
   }
 
   private static int checksum(ByteBuffer... parts) {

@@ -9,11 +9,12 @@ import java.util.Optional;
 /**
  * The current session of a log and its cuts.
  *
- * @param cuts that are kept, oldest first
+ * @param cuts the newest of the kept cuts, oldest first; all of them unless there are hundreds
+ * @param cutCount number of kept cuts
  * @param givenUp set if the log was full and was discarded (rule L6), or if it is an older copy
  *     (rule P3)
  */
-public record LogHistory(Session session, List<Cut> cuts, Optional<GivenUp> givenUp) {
+public record LogHistory(Session session, List<Cut> cuts, int cutCount, Optional<GivenUp> givenUp) {
   /**
    * @param sentUpTo lsid; later cuts can never be restored
    * @param putBack the part of this log that others have and the storage lacks, in words: the

@@ -59,14 +59,23 @@ final class LogRetention {
    */
   long oldest(long stored, long written, LogPosition now, long needed) {
     if (!cuts.isProtecting()) return written;
-    long wanted = Math.max(stored, Math.min(released, written));
+    long wanted = forgetCuts(stored, Math.max(stored, Math.min(released, written)));
     long free = now.capacityBlocks() - (now.latest() - wanted);
     boolean full = free < Math.max(needed, now.capacityBlocks() / RESERVE_PARTS);
-    if (!full || wanted == written || onFull == OnLogFull.BLOCK) {
+    if (!full || wanted == written || onFull == OnLogFull.BLOCK) return wanted;
+    return giveUp(wanted, written);
+  }
+
+  /** Returns where the log must begin: the log of each cut that is still kept has to stay. */
+  private long forgetCuts(long stored, long wanted) {
+    try {
       cuts.forgetBelow(wanted);
       return wanted;
+    } catch (IOException e) {
+      LOG.error(
+          "volume {}: no log is released while its cuts cannot be read: {}", volume, e.toString());
+      return stored;
     }
-    return giveUp(wanted, written);
   }
 
   private long giveUp(long wanted, long written) {

@@ -82,9 +82,6 @@ public final class LoggedVolume implements Export {
     this.cuts = opened.cuts();
     LogSettings settings = parts.settings();
     this.cutter = new Cutter(parts.volume(), tail, cuts, opened.clock(), settings, this::sizeBytes);
-    // Before the log is sent: the part that an earlier process released was already sent and is
-    // gone.
-    if (cuts.isProtecting()) cuts.forgetBelow(log.stored().oldestLsid());
     this.retention = new LogRetention(parts.volume(), cuts, cutter, settings.onFull(), time);
     this.checkpointer =
         new Checkpointer(tail, log, data, retention, settings.checkpointInterval(), time);

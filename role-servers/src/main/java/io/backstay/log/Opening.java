@@ -61,7 +61,13 @@ final class Opening {
 
   /** The volume with its log and data device after recovery. */
   record Opened(
-      Tail tail, LogDevice log, BlockDevice data, LogState state, Cuts cuts, SteadyClock clock) {}
+      Tail tail, LogDevice log, BlockDevice data, LogState state, Cuts cuts, SteadyClock clock) {
+    /** The log that an earlier process released is gone, so it must not be sent again. */
+    private Opened withoutSentCuts() throws IOException {
+      if (cuts.isProtecting()) cuts.forgetBelow(log.stored().oldestLsid());
+      return this;
+    }
+  }
 
   /**
    * @param lossAccepted whether to serve the data of the log although the tail is lost
@@ -79,7 +85,7 @@ final class Opening {
         Optional<Cuts> cuts = cuts(parts, lossAccepted);
         if (cuts.isPresent()) {
           try {
-            return new Opening(parts, log, data, cuts.get()).open(lossAccepted);
+            return new Opening(parts, log, data, cuts.get()).open(lossAccepted).withoutSentCuts();
           } catch (OldCutsException e) {
             if (!lossAccepted && !e.isLogNewest()) throw e;
           }

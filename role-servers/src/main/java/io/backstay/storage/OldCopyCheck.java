@@ -126,7 +126,11 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
     try {
       Reply reply = parts.servers().call(other, new FindNewestCut(record.volume(), session));
       if (reply instanceof NewestCut(Optional<Cut> cut))
-        return new Heard(cut.filter(this::isLacking).map(its -> words(other, its)), true);
+        return new Heard(
+            cut.isPresent() && isLacking(cut.get())
+                ? Optional.of(words(other, cut.get()))
+                : Optional.empty(),
+            true);
       // Only a refusal that can pass means that the answer is still missing.
       boolean isLater =
           reply instanceof Reply.Refused refused
@@ -141,7 +145,7 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
   }
 
   /** If there are several storages, sessions of other storages do not count (rule R8). */
-  private boolean isLacking(Cut known) {
+  private boolean isLacking(Cut known) throws IOException {
     CutFeed feed = volume.feed();
     boolean isOwn =
         record.storages().size() == 1 || known.session() == volume.history().session().number();

@@ -72,7 +72,7 @@ record ServedVolume(
         history.session().number(),
         history.isProtected(),
         history.givenUp().map(LogHistory.GivenUp::time),
-        history.cuts().size(),
+        history.cutCount(),
         history.cuts().isEmpty() ? Optional.empty() : Optional.of(history.cuts().getLast()),
         sender.facts(),
         history.session().firstGid(),

@@ -61,7 +61,7 @@ final class WlogConversation {
   private final Guard lock = new Guard();
   private final Condition answered = lock.newCondition();
   private final ArrayDeque<Cut> inFlight = new ArrayDeque<>();
-  private final ArrayDeque<Cut> unarchived = new ArrayDeque<>();
+  private final UnarchivedCuts unarchived = new UnarchivedCuts();
   private Optional<IOException> over = Optional.empty();
   private boolean moved;
   private long recordVersion;
@@ -289,11 +289,10 @@ final class WlogConversation {
   }
 
   private void archived(int number, long gid) {
-    Optional<Cut> newest = Optional.empty();
+    if (number != session.number()) return;
+    Optional<Cut> newest;
     try (var _ = lock.hold()) {
-      while (!unarchived.isEmpty()
-          && unarchived.peek().session() == number
-          && unarchived.peek().gid() <= gid) newest = Optional.of(unarchived.poll());
+      newest = unarchived.archived(gid);
     }
     newest.ifPresent(sender::archived);
   }

@@ -413,8 +413,16 @@ final class WlogSender implements Runnable {
             shipping().proxies().isEmpty()
                 ? Optional.of("its record names no proxy, so its log is not sent")
                 : trouble,
-            sent.or(feed::oldest).flatMap(feed::after).flatMap(Cut::firstWrite),
+            sent.or(feed::oldest).flatMap(this::firstWriteAfter),
             sent.filter(this::isLetGo).or(feed::oldest).map(Cut::gid)));
+  }
+
+  private Optional<Instant> firstWriteAfter(Cut cut) {
+    try {
+      return feed.after(cut).flatMap(Cut::firstWrite);
+    } catch (IOException e) {
+      return Optional.of(cut.time()); // The first write was not earlier than this.
+    }
   }
 
   /**

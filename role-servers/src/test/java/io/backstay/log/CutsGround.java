@@ -28,6 +28,7 @@ abstract class CutsGround {
   final MortalTime time = new MortalTime();
   final byte[] model = new byte[BYTES];
   final Random random = new Random(4);
+  int tailBytes = TAIL_BYTES;
   Duration cutInterval = Duration.ofHours(1);
   Duration checkpointInterval = Duration.ofMillis(20);
   OnLogFull onFull = OnLogFull.OVERFLOW;
@@ -49,7 +50,7 @@ abstract class CutsGround {
 
   VolumeParts parts() {
     return PartsOnDisk.of(
-        disk, time, new LogSettings(TAIL_BYTES, checkpointInterval, cutInterval, onFull));
+        disk, time, new LogSettings(tailBytes, checkpointInterval, cutInterval, onFull));
   }
 
   void open() throws IOException {

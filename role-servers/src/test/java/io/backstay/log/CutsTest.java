@@ -7,6 +7,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Session;
+import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -218,6 +219,26 @@ class CutsTest extends CutsGround {
     disk.processDeath();
     open();
     assertThat(volume.feed().oldest()).contains(sent);
+  }
+
+  /** Rule G10. */
+  @Test
+  @Extra
+  void aLogThatHasWrappedAThousandTimesKeepsItsDataAndFewCuts() throws Exception {
+    onFull = OnLogFull.BLOCK;
+    tailBytes = 128 << 10;
+    make(512 << 10);
+    volume.openSession(1, UUID, 0);
+    while (volume.position().latest() < 1000 * volume.position().capacityBlocks()) {
+      write(60 << 10);
+      volume.release(volume.cut().lsid());
+    }
+    disk.processDeath();
+    open();
+    assertContent();
+    assertThat(volume.history().isProtected()).isTrue();
+    assertThat(volume.history().cutCount()).isLessThan(20);
+    assertThat(parts().directory().sizeBytes(CutsFile.NAME)).isLessThan(1 << 20);
   }
 
   /** Rule L6. */

@@ -45,8 +45,8 @@ import java.util.function.ToIntFunction;
 
 /**
  * Runs the real proxy on a generated backlog in a real directory, and prints times and memory. The
- * two archives only check the bytes and remember which diffs they have. a0 takes all diffs, the
- * proxy restarts, and then a1 returns.
+ * two archives only check the bytes and remember which diffs they have. a0 already has all diffs
+ * and acknowledges them, the proxy restarts, and then a1 returns and receives them.
  *
  * <p>Arguments: an empty directory, the number of volumes, and the number of diffs of each.
  */
@@ -78,7 +78,7 @@ final class ProxyBacklog {
     report("started");
     listen(group.archive);
     awaitNone(spool -> spool.deliveries().getFirst().diffs());
-    report("a0 has all");
+    report("a0 has acknowledged all");
     proxy.stop();
     startProxy();
     report("restarted");
@@ -114,6 +114,9 @@ final class ProxyBacklog {
             Ledger.EMPTY);
     new VolumeStore<>(FileDirectory.at(directory), ProxyVolume.class, _ -> null)
         .update(volume, _ -> known);
+    BitSet atA0 = new BitSet();
+    atA0.set(1, diffs + 1);
+    received.put(group.archive.address + volume, atA0);
     Path spool = Files.createDirectory(directory.resolve("volumes/" + volume + "/spool"));
     for (long gid = 1; gid <= diffs; gid++) {
       byte[] content = ByteBuffer.allocate(WDIFF_BYTES).putLong(gid).array();

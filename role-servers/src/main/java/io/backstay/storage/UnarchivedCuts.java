@@ -1,0 +1,37 @@
+package io.backstay.storage;
+
+import io.backstay.model.Cut;
+import java.util.ArrayDeque;
+import java.util.Optional;
+
+/**
+ * The cuts of one session that a proxy has stored, but not all archives yet. While an archive is
+ * down, only evenly spaced ones and the newest are remembered (rule G1). The storage then releases
+ * its log in larger steps, but never earlier. Not thread-safe.
+ */
+final class UnarchivedCuts {
+  static final int MAX = 256;
+
+  private final ArrayDeque<Cut> cuts = new ArrayDeque<>();
+
+  /** The cuts whose gids are a multiple of this are remembered. */
+  private long stride = 1;
+
+  void add(Cut cut) {
+    if (!cuts.isEmpty() && cuts.getLast().gid() % stride != 0) cuts.removeLast();
+    while (cuts.size() >= MAX) {
+      stride *= 2;
+      cuts.removeIf(one -> one.gid() % stride != 0);
+    }
+    cuts.add(cut);
+  }
+
+  /** Forgets the cuts up to this gid, and returns the newest of them. */
+  Optional<Cut> archived(long gid) {
+    Optional<Cut> newest = Optional.empty();
+    while (!cuts.isEmpty() && cuts.getFirst().gid() <= gid)
+      newest = Optional.of(cuts.removeFirst());
+    if (cuts.size() < MAX / 4) stride = 1;
+    return newest;
+  }
+}
