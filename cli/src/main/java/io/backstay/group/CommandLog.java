@@ -21,8 +21,8 @@ public record CommandLog(Layout layout) implements GivenCommands {
   /** Maximum number in one answer. */
   public static final int SHOWN_MAX = 1000;
 
-  /** Then the file becomes the older one. */
-  private static final long BYTES_MAX = 4L << 20;
+  /** The log is rotated at this size. One older file is kept. */
+  static final long BYTES_MAX = 4L << 20;
 
   private Path file() {
     return layout.log("commands");

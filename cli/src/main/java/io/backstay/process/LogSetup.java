@@ -15,6 +15,7 @@ import ch.qos.logback.core.rolling.FixedWindowRollingPolicy;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import ch.qos.logback.core.util.Duration;
 import ch.qos.logback.core.util.FileSize;
 import io.backstay.terminal.Printable;
 import java.io.File;
@@ -84,7 +85,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     return console;
   }
 
-  private static Appender<ILoggingEvent> rolling(LoggerContext context, String file) {
+  static Appender<ILoggingEvent> rolling(LoggerContext context, String file) {
     RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
     appender.setContext(context);
     appender.setFile(file);
@@ -98,6 +99,8 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     SizeBasedTriggeringPolicy<ILoggingEvent> size = new SizeBasedTriggeringPolicy<>();
     size.setContext(context);
     size.setMaxFileSize(new FileSize(FILE_BYTES_MAX));
+    // By default, Logback checks the size only once a minute, however much is written.
+    size.setCheckIncrement(Duration.buildByMilliseconds(0));
     size.start();
     appender.setRollingPolicy(names);
     appender.setTriggeringPolicy(size);

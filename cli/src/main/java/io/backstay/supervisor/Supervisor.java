@@ -11,12 +11,9 @@ import io.backstay.group.TemporalServer;
 import io.backstay.model.Refusal;
 import io.backstay.seam.Time;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -43,10 +40,8 @@ public final class Supervisor {
   /** Changes of the group are sent at once. */
   private static final Duration UPKEEP_EVERY = Duration.ofHours(1);
 
-  /** Output of a process is small, unless the process prints in a loop. */
-  static final long PRINTED_BYTES_MAX = 8L << 20;
-
   private final Layout layout;
+
   private final Launch launch;
   private final Optional<Long> onlyWhile;
   private final ProcessTable table = ProcessTable.ofThisMachine();
@@ -135,7 +130,7 @@ public final class Supervisor {
       } else catalog.look();
       room.look();
       notifications.look();
-      for (Member member : members) bound(layout.printed(member.name()));
+      PrintedFiles.rotate(layout);
       time.sleep(LOOK_EVERY);
     }
     LOG.info("process {} ended: stopping the group", onlyWhile.get());
@@ -182,18 +177,5 @@ public final class Supervisor {
               : new ServerDirectory(layout, name).look();
       if (missing.isPresent()) throw new IOException(missing.get().toString());
     };
-  }
-
-  /** Empties the file instead of replacing it, because the process appends to it all the time. */
-  static void bound(Path printed) {
-    try {
-      if (!Files.exists(printed) || Files.size(printed) < PRINTED_BYTES_MAX) return;
-      Path older = printed.resolveSibling(printed.getFileName() + ".1");
-      Files.copy(printed, older, StandardCopyOption.REPLACE_EXISTING);
-      FileChannel.open(printed, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)
-          .close();
-    } catch (IOException e) {
-      LOG.warn("{} could not be shortened: {}", printed, e.getMessage());
-    }
   }
 }

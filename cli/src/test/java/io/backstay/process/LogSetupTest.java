@@ -3,8 +3,10 @@ package io.backstay.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.LoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
+import ch.qos.logback.core.Appender;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -15,6 +17,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class LogSetupTest {
   private final LoggerContext context = new LoggerContext();
@@ -63,6 +66,19 @@ class LogSetupTest {
             logged("of x\n2026 ERROR all is lost\u001b[31m", new IllegalStateException("\u001b")))
         .contains("Handler: of x\\u000a2026 ERROR all is lost\\u001b[31m\n")
         .doesNotContain("\u001b");
+  }
+
+  /** Rule G10. */
+  @Test
+  void aFloodOfMessagesLeavesFourFilesOfEightMiB(@TempDir Path directory) {
+    Appender<ILoggingEvent> log = LogSetup.rolling(context, directory.resolve("a0.log").toString());
+    String message = "x".repeat(256 << 10);
+    for (int i = 0; i < 180; i++)
+      log.doAppend(
+          new LoggingEvent(
+              "", context.getLogger("a"), ch.qos.logback.classic.Level.WARN, message, null, null));
+    log.stop();
+    assertThat(directory.toFile().listFiles()).hasSize(4).allMatch(file -> file.length() < 9 << 20);
   }
 
   /** The output of a library without its own logger, in the process of a command. */

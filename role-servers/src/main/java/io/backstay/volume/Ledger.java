@@ -1,6 +1,7 @@
 package io.backstay.volume;
 
 import io.backstay.model.OperationReport.State;
+import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import java.time.Duration;
 import java.time.Instant;
@@ -26,6 +27,19 @@ public record Ledger(
    * the whole ledger, so 30 days of a snapshot every minute would make each change slow.
    */
   static final int REPEATABLE_MAX = 100;
+
+  /**
+   * Maximum number of entries for full and hash backups; 30 days of hourly ones would be 720. The
+   * start of an older backup is fenced by its epoch (rule K2).
+   */
+  static final int BACKUPS_MAX = 50;
+
+  /**
+   * Number of entries for backups, and for repeatable operations, that stay when a volume is
+   * cleared, because their runs may still ask for the result. The ledger of a cleared volume stays
+   * for ever.
+   */
+  static final int CLEARED_MAX = 5;
 
   /**
    * This number of entries is kept even if they look old, because the clock may have been changed.
@@ -60,13 +74,15 @@ public record Ledger(
 
   /**
    * Replaces the entry, or adds it as the newest one. Removes entries that ended more than 30 days
-   * ago, and the oldest of those that may be repeated.
+   * ago, and the oldest backups and operations that may be repeated.
    */
   Ledger with(LedgerEntry entry, Instant now) {
     List<LedgerEntry> next = new ArrayList<>();
     boolean known = find(entry.operation()).isPresent();
     if (!known) next.add(entry);
+    boolean isCleared = entry.work() instanceof Work.ClearVolume && entry.state() == State.DONE;
     int repeatable = 0;
+    int backups = 0;
     int drills = 0;
     int others = 0;
     for (LedgerEntry old : entries) {
@@ -74,10 +90,16 @@ public record Ledger(
       else if (isLive(old)) next.add(old);
       else if (isDrill(old) && ++drills > DRILLS_MAX) continue;
       else if (isDrill(old)) next.add(old);
-      else if (old.work().kind().isRepeatable() && ++repeatable > REPEATABLE_MAX) continue;
+      else if (old.work().kind().isRepeatable()
+          && ++repeatable > (isCleared ? CLEARED_MAX : REPEATABLE_MAX)) continue;
+      else if (isBackup(old) && ++backups > (isCleared ? CLEARED_MAX : BACKUPS_MAX)) continue;
       else if (++others <= KEPT_MIN || old.changed().plus(KEPT).isAfter(now)) next.add(old);
     }
     return new Ledger(Math.max(epoch, entry.epoch()), next, nonces, neverStarted);
+  }
+
+  private static boolean isBackup(LedgerEntry entry) {
+    return entry.work() instanceof Work.FullBackup || entry.work() instanceof Work.HashBackup;
   }
 
   private static boolean isDrill(LedgerEntry entry) {

@@ -53,6 +53,23 @@ class LedgerTest {
     assertThat(ledger.find("run/delete")).isPresent();
   }
 
+  /** Rule G10. */
+  @Test
+  void aYearOfHourlyBackupsLeavesFewEntriesAndAClearedVolumeFewer() {
+    Ledger ledger = Ledger.EMPTY;
+    Instant at = NOON;
+    for (int hour = 0; hour < 365 * 24; hour++, at = at.plusSeconds(3600)) {
+      Work backup = new Work.HashBackup("a0", "a0:1", 0);
+      ledger = ledger.with(entry("backup/" + hour, backup, State.DONE, at), at);
+      ledger = ledger.with(entry("verify/" + hour, new Work.Verify(1, 0), State.DONE, at), at);
+    }
+    assertThat(ledger.entries()).hasSizeLessThan(Ledger.BACKUPS_MAX + Ledger.REPEATABLE_MAX + 5);
+    assertThat(ledger.find("backup/8759")).isPresent();
+    Work clear = new Work.ClearVolume(Optional.empty(), false);
+    ledger = ledger.with(entry("clear", clear, State.DONE, at), at);
+    assertThat(ledger.entries()).hasSize(1 + 2 * Ledger.CLEARED_MAX);
+  }
+
   /** Rule P17: the results of drills can still be seen after a year. */
   @Test
   void theNewestDrillsAreKept() {
