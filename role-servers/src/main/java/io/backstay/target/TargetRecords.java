@@ -7,6 +7,7 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.NoSuchFileException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
@@ -60,6 +61,8 @@ final class TargetRecords {
   private Optional<TargetRecord> load(String name) throws IOException {
     try {
       return new MetadataFile<>(directory, name, TargetRecord.class).load();
+    } catch (NoSuchFileException e) {
+      return Optional.empty(); // Another restore has just deleted it.
     } catch (DamagedMetadataException e) {
       LOG.error("the record of a restore is lost and was put aside: {}", e.getMessage());
       directory.rename(name, name + DAMAGED);
@@ -90,21 +93,34 @@ final class TargetRecords {
   }
 
   /**
-   * Deletes records without changes for 30 days, except the newest ones, and files of crashed
-   * processes. To be called before any target is opened: an earlier process may have renamed files
-   * without a sync, so their names are made durable first.
+   * Deletes old records and files of crashed processes. To be called before any target is opened:
+   * an earlier process may have renamed files without a sync, so their names are made durable
+   * first.
    */
   void forgetOld() throws IOException {
     directory.sync();
     for (String name : directory.list()) if (name.endsWith(UNFINISHED)) directory.delete(name);
-    List<TargetRecord> newestFirst =
-        all().stream().sorted(Comparator.comparing(TargetRecord::changed).reversed()).toList();
-    for (int i = 0; i < newestFirst.size(); i++) {
-      TargetRecord record = newestFirst.get(i);
-      if (i >= KEPT_MIN && record.changed().plus(KEPT).isBefore(time.now()))
-        forget(record.operation());
-      else if (record.progress() == TargetRecord.Progress.COMPLETE) deleteHead(record.operation());
-    }
+    List<TargetRecord> all = all();
+    for (TargetRecord record : all) if (isComplete(record)) deleteHead(record.operation());
+    for (TargetRecord record : expired(all)) forget(record.operation());
+  }
+
+  /** Deletes the old records of complete restores. Other targets may be open meanwhile. */
+  void forgetOldComplete() throws IOException {
+    for (TargetRecord record : expired(all())) if (isComplete(record)) forget(record.operation());
+  }
+
+  /** The records without changes for 30 days, except the newest ones. */
+  private List<TargetRecord> expired(List<TargetRecord> all) {
+    return all.stream()
+        .sorted(Comparator.comparing(TargetRecord::changed).reversed())
+        .skip(KEPT_MIN)
+        .filter(record -> record.changed().plus(KEPT).isBefore(time.now()))
+        .toList();
+  }
+
+  private static boolean isComplete(TargetRecord record) {
+    return record.progress() == TargetRecord.Progress.COMPLETE;
   }
 
   // ---- first MiB of targets that are written in place

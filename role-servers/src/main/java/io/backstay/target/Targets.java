@@ -185,6 +185,7 @@ public final class Targets {
     if (isNew && record.progress() == Progress.CREATING) requireNoStranger(order, record);
     file.publish(record);
     if (earlier.isPresent()) records.forget(earlier.get().operation());
+    records.forgetOldComplete();
     return record;
   }
 

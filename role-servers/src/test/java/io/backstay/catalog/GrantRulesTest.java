@@ -72,6 +72,20 @@ class GrantRulesTest {
         .containsOnlyKeys("r2");
   }
 
+  /** Rule G10. */
+  @Test
+  void theNumbersOfGrantsAndOfPermittedPathsAreLimited() {
+    CatalogState state = Catalogs.EMPTY;
+    for (int i = 0; i <= GrantRules.MAX; i++)
+      state = decide(state, new Command.DepositGrant(grant("r" + i, NOON))).next();
+    assertThat(state.grants()).hasSize(GrantRules.MAX);
+    for (int i = 0; i <= GrantRules.PATHS_MAX; i++) {
+      var paths = new PathPermission("g", "vol0", List.of("n0:/dev/disk" + i));
+      state = decide(state, new Command.PermitPaths(UNSIGNED.sign(Cbor.write(paths)))).next();
+    }
+    assertThat(state.paths().get("vol0")).hasSize(GrantRules.PATHS_MAX);
+  }
+
   /** Rule U2. */
   @Test
   void permittedPathsStayWithTheVolumeUntilItIsCleared() throws Exception {

@@ -13,6 +13,10 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -35,6 +39,32 @@ class OldCatalogTest {
   @Extra
   void theCatalogIsSmallAfterAHundredThousandRunsInFiveYears() throws IOException {
     staysSmall(100_000, 10);
+  }
+
+  /** The last epoch of each name is kept for ever (rule K2). */
+  @Test
+  void theNumberOfVolumeNamesIsLimited() throws IOException {
+    Map<String, Long> epochs = new HashMap<>();
+    for (int i = 0; i < CatalogRules.EPOCHS_MAX; i++) epochs.put("vol" + i, 1L);
+    var snapshot =
+        new CatalogState.Snapshot(
+            Catalogs.HISTORY,
+            "g",
+            List.of(),
+            List.of(),
+            List.of(),
+            epochs,
+            null,
+            null,
+            null,
+            Optional.empty(),
+            null);
+    CatalogState full = CatalogState.of(snapshot, 1);
+    assertThat(
+            Catalogs.decide(full, Catalogs.reserve("new", OperationKind.ADD_VOLUME, "r")).reply())
+        .isInstanceOf(Reply.Refused.class);
+    Catalogs.reserved(
+        Catalogs.decide(full, Catalogs.reserve("vol7", OperationKind.ADD_VOLUME, "r")).reply());
   }
 
   /**

@@ -70,6 +70,17 @@ class LedgerTest {
     assertThat(ledger.entries()).hasSize(1 + 2 * Ledger.CLEARED_MAX);
   }
 
+  /** Rule G10. */
+  @Test
+  void usedGrantsAndEarlyCancellationsAreForgotten() {
+    Ledger ledger = Ledger.EMPTY;
+    Instant at = NOON;
+    for (int i = 0; i < 1000; i++, at = at.plusSeconds(3600))
+      ledger = ledger.using("nonce" + i, at.plus(Duration.ofDays(1)), at).burying("run/" + i, at);
+    assertThat(ledger.nonces()).hasSize(Ledger.KEPT_MIN + 1);
+    assertThat(ledger.neverStarted()).hasSize(Ledger.TOMBSTONES_MAX);
+  }
+
   /** Rule P17: the results of drills can still be seen after a year. */
   @Test
   void theNewestDrillsAreKept() {
