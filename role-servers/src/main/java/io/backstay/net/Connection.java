@@ -30,6 +30,9 @@ import org.slf4j.LoggerFactory;
  * frame must be complete in time, and the frames of one member use only a part of the memory (rule
  * U9).
  *
+ * <p>Frames that are read ahead never take the last memory. It is kept for connections whose
+ * receiver is waiting, because the other receivers may in turn be waiting for that one (rule G7).
+ *
  * <p><b>End.</b> Invalid data end this connection, but nothing else. One line in the log names the
  * peer and the reason (rule K7). When the peer closes the connection, all frames that have arrived
  * are still delivered.
@@ -64,6 +67,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
 
   /** Of frames that nobody has received yet; {@link #OVER} after the end. */
   private final AtomicInteger headBytes = new AtomicInteger();
+
+  /** One object, so that it is registered only once while the connection is starved. */
+  private final Runnable retry = this::memoryIsFree;
 
   private Optional<String> ending = Optional.empty();
   private Optional<ScheduledFuture<?>> frameWatch = Optional.empty();
@@ -204,7 +210,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
   }
 
   private boolean hasRoomForHead(int bytes) {
-    starved = !quotas.heads.take(member(), bytes, this::memoryIsFree);
+    starved = !quotas.heads.take(member(), bytes, retry);
     if (!starved) headBytes.addAndGet(bytes);
     return !starved;
   }
@@ -216,14 +222,28 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
   }
 
   private Optional<PayloadMemory.Lease> payloadBuffer(int bytes) {
+    boolean demanded = channel.isDemanded();
+    Optional<PayloadMemory.Lease> taken = payloadBuffer(bytes, demanded);
+    if (taken.isEmpty() && !demanded) channel.reportDemand();
+    return taken;
+  }
+
+  @Override
+  public void demanded() {
+    memoryIsFree();
+  }
+
+  private Optional<PayloadMemory.Lease> payloadBuffer(int bytes, boolean demanded) {
     if (claimedBytes == 0) {
-      starved = !quotas.payloads.take(member(), bytes, this::memoryIsFree);
+      starved = !quotas.payloads.take(member(), bytes, demanded ? 0 : Payload.BYTES_MAX, retry);
       if (starved) return Optional.empty();
       claimedBytes = bytes;
     }
     PayloadMemory.Claim claim =
-        payloadsHeld.get() == 0 ? PayloadMemory.Claim.FIRST : PayloadMemory.Claim.FURTHER;
-    Optional<PayloadMemory.Lease> taken = memory.take(bytes, claim, this::memoryIsFree);
+        demanded && payloadsHeld.get() == 0
+            ? PayloadMemory.Claim.FIRST
+            : PayloadMemory.Claim.FURTHER;
+    Optional<PayloadMemory.Lease> taken = memory.take(bytes, claim, retry);
     starved = taken.isEmpty();
     if (!starved) claimedBytes = 0;
     return taken.map(this::counted);

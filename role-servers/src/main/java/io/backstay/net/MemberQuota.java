@@ -3,7 +3,9 @@ package io.backstay.net;
 import io.backstay.seam.Guard;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Limits how much of a memory that all connections share can be in use for one member, over however
@@ -13,7 +15,7 @@ final class MemberQuota {
   private final long bytesMax;
   private final Guard lock = new Guard();
   private final Map<String, Long> bytes = new HashMap<>();
-  private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
+  private final Set<Runnable> waiting = new LinkedHashSet<>();
 
   /**
    * @param bytesMax of one member
@@ -27,9 +29,14 @@ final class MemberQuota {
    * {@code whenFewer} is run once, as soon as it makes sense to ask again. It must not block.
    */
   boolean take(String member, int wantedBytes, Runnable whenFewer) {
+    return take(member, wantedBytes, 0, whenFewer);
+  }
+
+  /** The same, but only if {@code spareBytes} of the member's quota remain free. */
+  boolean take(String member, int wantedBytes, int spareBytes, Runnable whenFewer) {
     try (var _ = lock.hold()) {
       long before = bytes.getOrDefault(member, 0L);
-      if (before > 0 && before + wantedBytes > bytesMax) {
+      if (before > 0 && before + wantedBytes + spareBytes > bytesMax) {
         waiting.add(whenFewer);
         return false;
       }

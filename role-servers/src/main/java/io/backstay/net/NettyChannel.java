@@ -31,6 +31,8 @@ final class NettyChannel implements Channel {
   private Optional<String> over = Optional.empty();
   private long queuedBytes;
   private long sendingBytes;
+  private boolean receiverWaits;
+  private boolean reportDemand;
 
   /** The event loop's side. Any thread may call its methods. */
   interface Wire {
@@ -51,6 +53,9 @@ final class NettyChannel implements Channel {
 
     /** There is room for more frames again. */
     void readOn();
+
+    /** A receiver now waits for the frame for which there was no memory. Does not block. */
+    void demanded();
 
     /** A frame with a head of this size was taken from the queue. */
     void received(int headBytes);
@@ -107,7 +112,7 @@ final class NettyChannel implements Channel {
     ReceivedFrame next;
     boolean roomAgain;
     try (var _ = lock.holdInterruptibly()) {
-      while (over.isEmpty() && queue.isEmpty()) arrived.await();
+      awaitFrame();
       if (queue.isEmpty()) throw new ChannelClosedException(over.orElseThrow());
       next = queue.remove();
       boolean wasFull = isFull();
@@ -117,6 +122,19 @@ final class NettyChannel implements Channel {
     wire.received(next.headBytes());
     if (roomAgain) wire.readOn();
     return next.frame();
+  }
+
+  private void awaitFrame() throws InterruptedException {
+    receiverWaits = true;
+    try {
+      while (over.isEmpty() && queue.isEmpty()) {
+        if (reportDemand) wire.demanded();
+        reportDemand = false;
+        arrived.await();
+      }
+    } finally {
+      receiverWaits = false;
+    }
   }
 
   @Override
@@ -149,6 +167,21 @@ final class NettyChannel implements Channel {
       }
     }
     arrival.frame().payload().close();
+  }
+
+  /** Whether a receiver waits for the next frame. Otherwise, that frame would be read ahead. */
+  boolean isDemanded() {
+    try (var _ = lock.hold()) {
+      return receiverWaits && queue.isEmpty();
+    }
+  }
+
+  /** Calls {@link Wire#demanded} once, as soon as {@link #isDemanded} is true. */
+  void reportDemand() {
+    try (var _ = lock.hold()) {
+      reportDemand = !(receiverWaits && queue.isEmpty());
+      if (!reportDemand) wire.demanded();
+    }
   }
 
   /** Whether the queue is full. Then the socket is not read until {@link Wire#readOn}. */

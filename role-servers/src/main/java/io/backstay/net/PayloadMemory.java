@@ -6,8 +6,10 @@ import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The memory for received payloads. It is aligned for direct IO, so an archive can write them to
@@ -30,7 +32,7 @@ final class PayloadMemory {
   private final int reservedBlocks;
   private final Guard lock = new Guard();
   private final List<Chunk> chunks = new ArrayList<>();
-  private final ArrayDeque<Runnable> starved = new ArrayDeque<>();
+  private final Set<Runnable> starved = new LinkedHashSet<>();
   private int takenBlocks;
   private int buffersTaken;
 
@@ -42,8 +44,8 @@ final class PayloadMemory {
   /** The kind of a request for memory. */
   enum Claim {
     /**
-     * The channel has no buffer yet. A quarter of the memory is reserved for such requests, so that
-     * each channel can continue.
+     * The channel has no buffer yet, and its receiver is waiting. A quarter of the memory is
+     * reserved for such requests, so that each channel can continue.
      */
     FIRST,
     FURTHER

@@ -95,6 +95,25 @@ class BackPressureTest {
     assertThat(archive.payloadBuffersTaken()).isZero();
   }
 
+  /**
+   * Rule G7. A proxy receives the logs of two volumes at a time. The frames of the others wait, and
+   * must leave memory for these two.
+   */
+  @Test
+  @Timeout(30)
+  void connectionsThatNobodyReadsDoNotStopTheOneThatIsRead() throws Exception {
+    NettyNetwork proxy = group.network("p0", Role.PROXY);
+    var listener = proxy.listen(CertifiedGroup.ANY_PORT);
+    for (int i = 0; i < 8; i++)
+      new Flood(CertifiedGroup.Pair.connect(storage, listener)).awaitBlocked();
+    CertifiedGroup.Pair read = CertifiedGroup.Pair.connect(storage, listener);
+    Flood flood = new Flood(read);
+
+    for (int i = 0; i < FRAMES; i++) read.server().receive().payload().close();
+
+    flood.awaitDone();
+  }
+
   /** Reads all frames on its own thread. Returns the highest number of buffers in use. */
   private static CompletableFuture<Integer> takeAll(Channel from, NettyNetwork memory) {
     CompletableFuture<Integer> most = new CompletableFuture<>();

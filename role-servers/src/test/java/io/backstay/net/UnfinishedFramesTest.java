@@ -130,7 +130,7 @@ class UnfinishedFramesTest {
 
   @Test
   void aFrameHasToBeCompleteInTime() throws Exception {
-    Network.Listener archive = listen(Duration.ofMillis(300), PAYLOAD_BYTES);
+    Network.Listener archive = listen(Duration.ofMillis(300), 2L * PAYLOAD_BYTES);
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net")) {
       Socket slow = begin(archive.address());
       AtomicInteger written = new AtomicInteger();
