@@ -3,14 +3,14 @@
 
 bench_help() {
   cat <<'EOF'
-Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 100] [--dir DIRECTORY]
+Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500] [--dir DIRECTORY]
 
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
   restore      beside nbdkit and nbdcopy, dd, qemu-img
   nbd          a logged volume beside nbdkit and qemu-nbd, with fio
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
-  many         what each of many small volumes costs
+  many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   endurance    a logged volume under random writes for --seconds, such as 600
 
@@ -226,20 +226,43 @@ continuous() {
   peaks
 }
 
-many() {
-  local i
-  size=$((16 << 20))
-  bs up --archives 2 >/dev/null
-  took "for i in {1..$volumes}; do $launcher volume add v\$i --kind logged --size 16M --archive a0 --dir $work/group; done"
-  echo "add $volumes volumes: $seconds s"
-  for i in "backup" "replicate --to a1"; do
-    # shellcheck disable=SC2086 # a list of words
-    bs schedule add bench --run $i --volumes '*' --every 1d >/dev/null
-    took "$launcher schedule trigger bench --dir $work/group; sleep 1; while [[ \$($launcher run list --open --dir $work/group -o json) != '[ ]' && \$($launcher run list --open --dir $work/group -o json | jq length) != 0 ]]; do sleep 1; done"
-    echo "$i for all: $seconds s"
-    bs schedule remove bench >/dev/null
+# Heap in use after a full collection.
+heaps() {
+  local name pid jcmd
+  bs status | jq -r '.servers[] | "\(.name) \(.pid)"' | while read -r name pid; do
+    jcmd=$(dirname "$(readlink "/proc/$pid/exe")")/jcmd
+    "$jcmd" "$pid" GC.class_histogram |
+      awk -v name="$name" '/^Total/ { printf "live heap of %s: %d MiB\n", name, $3 / 1048576 }'
   done
+}
+
+# Nine of ten volumes are plain. The others are logged, and clients write to them all the time.
+many() {
+  local at="--dir $work/group" logged=$((volumes / 10)) i uri jobs=() started
+  ((logged > 0)) || die 2 "--volumes is at least 10"
+  export BACKSTAY_HEAP=96m
+  mkdir -p "$work/source"
+  for ((i = logged; i < volumes; i++)); do head -c 1M /dev/urandom >"$work/source/plain$i.img"; done
+  bs up >/dev/null
+  started=$(bs status | jq -c '[.servers[].pid]')
+  timed "add $((volumes - logged)) plain volumes of 1 MiB" volume add --kind plain --devices "$work/source/*.img"
+  timed "add $logged logged volumes of 16 MiB" volume add "logged{1..$logged}" --size 16M
+  for uri in $(bs volume list | jq -r '.[].nbdUri // empty'); do jobs+=(--name=x "--uri=$uri"); done
+  fio --ioengine=nbd --thread --size=16M --rw=randwrite --bs=4k --rate_iops=5 --time_based --runtime=1d "${jobs[@]}" >/dev/null &
+  writer=$!
+  bs schedule add bench --run backup --volumes '*' --every 365d >/dev/null
+  took "$launcher schedule trigger bench $at
+    until $launcher schedule list $at -o json | jq -e '.[0].outcome // \"running\" | . != \"running\"'; do sleep 10; done
+    $launcher schedule list $at -o json | jq -e '.[0].outcome | debug == \"completed\"'"
+  printf '%-40s %8.2f s\n' "scheduled full backup of all" "$seconds"
+  for i in status "status -o json" doctor check; do contender "backstay $i" "$launcher $i $at" true; done
+  settle() { :; } # These commands are measured as people use them, with a warm cache.
+  race "$volumes volumes, $logged of them being written"
+  bs status | jq -r '[.volumes[] | select(.kind == "logged") | .ageSeconds] | "the newest point of a logged volume is at most \(max) s old"'
+  heaps
   peaks
+  kill "$writer" || die 1 "the clients of the logged volumes have ended"
+  [[ $(bs status | jq -c '[.servers[].pid]') == "$started" ]] || die 1 "a server was restarted: see the logs"
 }
 
 # scatter TARGET PATTERN PIECES: writes 1 MiB to each of so many places, spread evenly over the volume.
@@ -315,7 +338,7 @@ run_bench() {
   local what=${1:-} tool missing=()
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
-  size=4G rounds=3 seconds_each=6 volumes=100 work=$app_root/bench names=() commands=() checks=()
+  size=4G rounds=3 seconds_each=6 volumes=500 writer= work=$app_root/bench names=() commands=() checks=()
   [[ $what != thin ]] || size=8T
   while (($#)); do
     case $1 in
@@ -334,7 +357,7 @@ run_bench() {
   done
   ((${#missing[@]} == 0)) || die 1 "missing programs: ${missing[*]}"
   mkdir -p "$work"
-  trap 'bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log}' EXIT
+  trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log}' EXIT
   case $what in
     full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
     *) die 2 "there is no benchmark '$what'; see backstay bench" ;;

@@ -52,7 +52,7 @@ record BaseCheck(ServerCalls calls, String volume) {
 
   private Optional<Reply.ArchiveFacts> facts(String archive) {
     return calls
-        .ask(archive, new Command.ListVolumes(), Reply.Volumes.class)
+        .ask(archive, new Command.ListVolumes(volume), Reply.Volumes.class)
         .find(volume)
         .flatMap(Reply.VolumeFacts::archive);
   }

@@ -56,7 +56,9 @@ final class LostLog {
   }
 
   private Optional<Reply.VolumeFacts> facts(String server) {
-    return calls.ask(server, new Command.ListVolumes(), Reply.Volumes.class).find(point.volume());
+    return calls
+        .ask(server, new Command.ListVolumes(point.volume()), Reply.Volumes.class)
+        .find(point.volume());
   }
 
   /**

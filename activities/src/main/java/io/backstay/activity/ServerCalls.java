@@ -240,7 +240,8 @@ public final class ServerCalls {
     throw RefusalFailure.of(
         Refusal.of(RefusalCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(name))
             .attempted("find the record of " + name)
-            .found(names.isEmpty() ? "no volumes at all" : "volumes " + String.join(", ", names))
+            .found(
+                names.isEmpty() ? "no volumes at all" : "volumes " + Names.some(List.copyOf(names)))
             .next(
                 "to see all volumes: backstay volume list; to add one: backstay volume add"
                     + " --help"));

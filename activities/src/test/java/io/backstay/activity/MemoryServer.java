@@ -101,7 +101,8 @@ final class MemoryServer {
       case Command.ListExports list -> exports.list(list);
       case DqliteCommand dqlite -> answer(dqlite);
       case Command.Kick _ -> new Reply.Done();
-      case Command.ListVolumes _ -> new Reply.Volumes(facts());
+      case Command.ListVolumes list ->
+          new Reply.Volumes(facts().stream().filter(one -> list.includes(one.volume())).toList());
       case Command.TakeHold hold -> {
         points.find(hold.volume(), hold.gid());
         holds.put(

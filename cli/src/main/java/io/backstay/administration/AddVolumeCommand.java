@@ -15,7 +15,9 @@ import io.backstay.model.VolumeKind;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Sizes;
 import io.backstay.workflow.AddVolume;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 import picocli.CommandLine.Command;
@@ -26,16 +28,23 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "add",
     description =
-        "Add a volume to the group. No data is read yet; 'backstay backup full' does that.",
+        "Add one or many volumes to the group. No data is read yet; 'backstay backup full' does that."
+            + " If some of many volumes cannot be added, the others still are, and the exit code is 3. Repeat the command to add the rest.",
     footer = {
       "  backstay volume add vol0 --kind plain --device /srv/disk.img",
       "  backstay volume add vol1 --kind logged --size 10G",
       "  backstay volume add vol2 --kind logged --size 10G --archive a0,a1 --release-on archive",
-      "  backstay volume add vol3 --kind logged --size 10G --copies 2 --spread rack"
+      "  backstay volume add vol3 --kind logged --size 10G --copies 2 --spread rack",
+      "  backstay volume add --kind plain --devices /dev/vg0/*",
+      "  backstay volume add --kind plain --devices db=/dev/sdb mail=/dev/sdc",
+      "  backstay volume add web1 web2 web3 --size 20G"
     })
 public final class AddVolumeCommand extends ShellCommand {
-  @Parameters(paramLabel = "NAME", description = "Name of the new volume.")
-  private String volume;
+  @Parameters(
+      paramLabel = "NAME",
+      arity = "0..*",
+      description = "Name of the new volume. With --size, several names are possible.")
+  private List<String> names = new ArrayList<>();
 
   @Option(
       names = "--kind",
@@ -54,6 +63,15 @@ public final class AddVolumeCommand extends ShellCommand {
               + "on another one. For a logged volume, the device must be as large as the "
               + "volume.")
   private String device;
+
+  @Option(
+      names = "--devices",
+      arity = "1..*",
+      paramLabel = "[NAME=][NODE:]PATH",
+      description =
+          "Add one volume for each of these files or block devices. Its default name is the last"
+              + " part of the path, without an extension such as .img.")
+  private List<String> devices = new ArrayList<>();
 
   @Option(
       names = "--size",
@@ -185,33 +203,43 @@ public final class AddVolumeCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     VolumeKind wanted = kind();
+    List<NewVolume> volumes = NewVolume.of(names, Optional.ofNullable(device), devices);
+    if (log != null && volumes.size() > 1)
+      throw new IllegalArgumentException("--log is for a single volume: each needs its own log");
     GroupFile group = shell.group();
-    if (storage == null && device != null) device = ServerPath.on(group, device);
-    if (storage == null && device == null && group.hosts().isPresent())
-      storage =
-          group.servers(Role.STORAGE).stream().findFirst().map(ServerRecord::name).orElse(null);
-    AddVolume.Input input =
-        new AddVolume.Input(
-            volume,
-            wanted,
-            device,
-            storage,
-            null,
-            sizeBytes,
-            log,
-            logBytes,
-            tailBytes,
-            onLogFull,
-            archives,
-            proxies,
-            releaseOn,
-            compression == null ? null : Compression.parse(compression),
-            rateLimit,
-            diffRateLimit,
-            cutInterval,
-            copies,
-            spread);
+    List<AddVolume.Input> inputs = volumes.stream().map(one -> input(group, wanted, one)).toList();
+    if (inputs.size() > 1 || !devices.isEmpty()) return new AddVolumes(shell, group).add(inputs);
+    AddVolume.Input input = inputs.getFirst();
     return RunStarter.start(shell, input, RunStarter.Stay.FOLLOW, AddVolumeCommand::text);
+  }
+
+  private AddVolume.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {
+    Optional<String> path =
+        volume.device().map(its -> storage == null ? ServerPath.on(group, its) : its);
+    String server = storage;
+    if (server == null && path.isEmpty() && group.hosts().isPresent())
+      server =
+          group.servers(Role.STORAGE).stream().findFirst().map(ServerRecord::name).orElse(null);
+    return new AddVolume.Input(
+        volume.name(),
+        wanted,
+        path.orElse(null),
+        server,
+        null,
+        sizeBytes,
+        log,
+        logBytes,
+        tailBytes,
+        onLogFull,
+        archives,
+        proxies,
+        releaseOn,
+        compression == null ? null : Compression.parse(compression),
+        rateLimit,
+        diffRateLimit,
+        cutInterval,
+        copies,
+        spread);
   }
 
   public static String text(ObjectNode result) {

@@ -7,6 +7,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.group.GroupFile;
 import io.backstay.kit.KitKey;
 import io.backstay.policy.DurationText;
+import io.backstay.status.Health;
 import io.backstay.status.Hops;
 import io.backstay.status.ServerDisk;
 import io.backstay.status.StatusReport;
@@ -23,10 +24,14 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** {@code status}: asks all servers for their state. */
 @Command(
@@ -37,11 +42,17 @@ import picocli.CommandLine.Command;
             + "the newest point that its primary archive can restore. Lines with ! need your "
             + "attention and name the command that helps. Exit codes: 0 all servers answered, "
             + "3 some did not, 8 the group is stopped. 'backstay check' also judges the age "
-            + "of backups.",
-    footer = "  backstay status -o json")
+            + "of backups. In a group with more than 20 volumes, it shows a summary and the volumes that need attention.",
+    footer = {"  backstay status", "  backstay status --all", "  backstay status -o json"})
 public final class StatusCommand extends ShellCommand {
   /** Most lines for deleted volumes and points. */
   private static final int DELETED_MAX = 5;
+
+  /** More volumes than this are summarised (rule G9). */
+  private static final int ROWS_MAX = 20;
+
+  @Option(names = "--all", description = "List every volume, as -o json always does.")
+  private boolean all;
 
   @Override
   public Integer call() throws Exception {
@@ -53,7 +64,11 @@ public final class StatusCommand extends ShellCommand {
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       StatusReport report = connection.survey(file);
       Optional<String> noKit = noKit(file, report);
-      output.object(report, () -> text(report) + noKit.map("\n\n"::concat).orElse(""));
+      output.object(
+          report,
+          () ->
+              text(report, all ? Integer.MAX_VALUE : ROWS_MAX)
+                  + noKit.map("\n\n"::concat).orElse(""));
       if (stopped) return stopped(here);
       return report.notUp().isEmpty() ? 0 : Failure.EXIT_PARTIAL;
     }
@@ -113,6 +128,10 @@ public final class StatusCommand extends ShellCommand {
   }
 
   static String text(StatusReport report) {
+    return text(report, ROWS_MAX);
+  }
+
+  private static String text(StatusReport report, int rowsMax) {
     StringBuilder text = new StringBuilder();
     text.append("group ").append(report.group()).append(" in ").append(report.directory());
     text.append("\n\n").append(servers(report));
@@ -129,7 +148,8 @@ public final class StatusCommand extends ShellCommand {
     StatusReport.Temporal temporal = report.temporal();
     text.append("\n\nTemporal: namespace ").append(temporal.namespace());
     if (!temporal.uiUrl().isEmpty()) text.append(", web UI ").append(temporal.uiUrl());
-    text.append("\n\n").append(volumes(report));
+    text.append("\n\n")
+        .append(report.volumes().size() > rowsMax ? summary(report) : volumes(report));
     int deleted = report.deleted().size();
     report.deleted().stream()
         .limit(DELETED_MAX)
@@ -160,12 +180,42 @@ public final class StatusCommand extends ShellCommand {
     return state + since.map(moment -> word + Quantity.time(moment)).orElse("");
   }
 
+  /** Totals, then the volumes that need attention. */
+  private static String summary(StatusReport report) {
+    List<StatusReport.Volume> volumes = report.volumes();
+    Map<StatusReport.Protection, Integer> counts = new EnumMap<>(StatusReport.Protection.class);
+    volumes.forEach(volume -> counts.merge(volume.protection(), 1, Integer::sum));
+    List<StatusReport.Volume> urgent = Health.needingAttention(volumes);
+    StringBuilder text =
+        new StringBuilder(
+            "%d volumes, %s; protected: %s\n"
+                .formatted(
+                    volumes.size(),
+                    Quantity.bytes(
+                        volumes.stream().mapToLong(StatusReport.Volume::sizeBytes).sum()),
+                    counts.entrySet().stream()
+                        .map(one -> one.getValue() + " " + one.getKey().words())
+                        .collect(Collectors.joining(", "))));
+    if (urgent.isEmpty()) text.append("no volume needs attention\n");
+    else
+      text.append(urgent.size() == 1 ? "1 volume needs" : urgent.size() + " volumes need")
+          .append(urgent.size() > ROWS_MAX ? " attention; the first " + ROWS_MAX : " attention")
+          .append(":\n\n")
+          .append(table(urgent.stream().limit(ROWS_MAX).toList(), report.time()))
+          .append("\n\n");
+    return text.append("to list all volumes: backstay status --all").toString();
+  }
+
   /** One line for each volume, followed by one line for each of its problems. */
   static String volumes(StatusReport report) {
     if (report.volumes().isEmpty())
       return report.catalogConfirmed().isPresent()
           ? "no volumes yet; how to add one: backstay volume add --help"
           : "the volumes are unknown, because the catalog does not answer";
+    return table(report.volumes(), report.time());
+  }
+
+  private static String table(List<StatusReport.Volume> volumes, Instant now) {
     Table table =
         new Table(
             "volume",
@@ -178,13 +228,13 @@ public final class StatusCommand extends ShellCommand {
             "other copies");
     StringBuilder standbys = new StringBuilder();
     StringBuilder troubles = new StringBuilder();
-    for (StatusReport.Volume volume : report.volumes()) {
+    for (StatusReport.Volume volume : volumes) {
       table.row(
           volume.name(),
           volume.kind().word(),
           Quantity.bytes(volume.sizeBytes()),
           stored(volume),
-          protection(volume, report.time()),
+          protection(volume, now),
           volume
               .newestRestorable()
               .map(point -> "gid %d, %s".formatted(point.gid(), Quantity.time(point.time())))

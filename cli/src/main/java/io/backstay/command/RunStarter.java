@@ -117,7 +117,8 @@ public final class RunStarter {
     throw new RefusedException(refusal(outcome));
   }
 
-  private Outcome outcome(Started started) throws IOException, InterruptedException {
+  /** Follows a run to its end and shows its progress. */
+  public Outcome outcome(Started started) throws IOException, InterruptedException {
     Progress bar =
         new Progress(
             shell.err(),

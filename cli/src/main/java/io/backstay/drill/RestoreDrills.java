@@ -94,7 +94,7 @@ public final class RestoreDrills {
       return ServerAnswers.ask(
           servers,
           ServerAnswers.names(servers, group, Role.ARCHIVE),
-          new Command.ListOperations(Optional.empty()),
+          new Command.ListOperations(Command.ListOperations.Which.DRILLS),
           Reply.Operations.class);
     }
   }

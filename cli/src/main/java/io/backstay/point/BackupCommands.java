@@ -1,6 +1,7 @@
 package io.backstay.point;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.command.AtOnce;
 import io.backstay.command.Shell;
 import io.backstay.command.ShellCommand;
 import io.backstay.terminal.ResultText;
@@ -35,6 +36,7 @@ public final class BackupCommands {
     List<String> volumes;
 
     @Mixin BackupOptions options;
+    @Mixin AtOnce atOnce;
   }
 
   @Command(
@@ -52,6 +54,7 @@ public final class BackupCommands {
       return options.run(
           shell,
           volumes,
+          atOnce,
           FullBackup.class,
           volume -> new FullBackup.Input(volume, options.rateLimit, options.archive),
           Full::text);
@@ -81,6 +84,7 @@ public final class BackupCommands {
       return options.run(
           shell,
           volumes,
+          atOnce,
           HashBackup.class,
           volume -> new HashBackup.Input(volume, options.rateLimit, options.archive),
           Hash::text);

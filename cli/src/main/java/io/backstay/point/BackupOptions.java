@@ -1,6 +1,7 @@
 package io.backstay.point;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.command.AtOnce;
 import io.backstay.command.RunStarter;
 import io.backstay.command.Shell;
 import io.backstay.terminal.ResultText;
@@ -38,6 +39,7 @@ final class BackupOptions {
   int run(
       Shell shell,
       List<String> names,
+      AtOnce atOnce,
       Class<? extends Run> type,
       Function<String, RunInput> one,
       Function<ObjectNode, String> text)
@@ -46,18 +48,19 @@ final class BackupOptions {
     boolean isOne = names.size() == 1 && !volumes.contains("*") && !volumes.contains(",");
     return isOne
         ? run(shell, one.apply(volumes), text)
-        : run(shell, ofAll(volumes, type), BackupOptions::ofAll);
+        : run(shell, ofAll(volumes, type, atOnce), BackupOptions::ofAll);
   }
 
   int run(Shell shell, RunInput input, Function<ObjectNode, String> text) throws Exception {
     return RunStarter.start(shell, input, RunStarter.Stay.of(detach), text);
   }
 
-  private RunInput ofAll(String volumes, Class<? extends Run> type) {
+  private RunInput ofAll(String volumes, Class<? extends Run> type, AtOnce atOnce) {
     Map<String, Object> with = new TreeMap<>();
     if (rateLimit != null) with.put("rateLimit", rateLimit);
     if (archive != null) with.put("archive", archive);
-    return new ForEachVolume.Input(volumes, type.getSimpleName(), with);
+    return new ForEachVolume.Input(
+        volumes, type.getSimpleName(), with, atOnce.number().orElse(null));
   }
 
   private static String ofAll(ObjectNode result) {

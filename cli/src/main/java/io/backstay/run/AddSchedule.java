@@ -1,5 +1,6 @@
 package io.backstay.run;
 
+import io.backstay.command.AtOnce;
 import io.backstay.command.ShellCommand;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -24,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -31,11 +33,12 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "add",
     description =
-        "Start runs automatically. While a run is still going on, the next one is skipped. After "
+        "Start runs automatically. A volume whose last run is still in progress is skipped; the others are not held up. After "
             + "an outage, the last missed run is made up.",
     footer = {
       "  backstay schedule add offsite --run replicate --to a1 --volumes 'db-*' --every 1h",
       "  backstay schedule add nightly --run backup --volumes vol0,vol1 --at 23:30",
+      "  backstay schedule add hourly --run backup-hash --volumes '*' --every 1h --at-once 8",
       "  backstay schedule add check --run verify --volumes '*' --at 04:00 --time-zone UTC",
       "  backstay schedule add quiet-hours --run replicate --to a1 --volumes '*' --every 1h"
           + " --window 22:00-06:00 --rate-limit 50MiB/s"
@@ -115,13 +118,16 @@ final class AddSchedule extends ShellCommand {
               + "of the other points.")
   private boolean merge;
 
+  @Mixin private AtOnce atOnce;
+
   @Override
   public Integer call() throws Exception {
     When when = when();
     ForEachVolume.Input input = new ForEachVolume.Input(volumes, kind.workflow, fields());
     ScheduleRecord record =
         new ScheduleRecord(
-            name, 0, volumes, kind.workflow, input.with(), when, false, shell.time().now());
+                name, 0, volumes, kind.workflow, input.with(), when, false, shell.time().now())
+            .withAtOnce(atOnce.number());
     ScheduleCommands.change(
         shell,
         name,

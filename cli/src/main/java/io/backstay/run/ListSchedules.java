@@ -3,9 +3,11 @@ package io.backstay.run;
 import io.backstay.command.GroupConnection;
 import io.backstay.command.ShellCommand;
 import io.backstay.group.GroupFile;
+import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.Lateness;
+import io.backstay.policy.Turns;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
@@ -17,6 +19,7 @@ import io.backstay.worker.RunKey;
 import io.backstay.worker.Runs;
 import io.backstay.worker.Schedules;
 import io.backstay.worker.TemporalSchedules.Found;
+import io.backstay.workflow.ForEachVolume;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -47,6 +50,7 @@ final class ListSchedules extends ShellCommand {
       Map<String, Object> with,
       String volumes,
       String when,
+      int atOnce,
       boolean paused,
       Optional<Instant> next,
       Optional<Instant> last,
@@ -84,6 +88,7 @@ final class ListSchedules extends ShellCommand {
         shown(record.with()),
         record.volumes(),
         Lateness.words(record.when()),
+        record.atOnce().orElse(Turns.AT_ONCE_DEFAULT),
         record.paused(),
         Optional.empty(),
         Optional.empty(),
@@ -109,6 +114,7 @@ final class ListSchedules extends ShellCommand {
         plain.with,
         plain.volumes,
         plain.when,
+        plain.atOnce,
         its.paused(),
         its.paused() ? Optional.empty() : its.next(),
         its.last(),
@@ -122,13 +128,19 @@ final class ListSchedules extends ShellCommand {
     return runs.await(run, Duration.ofMillis(1))
         .map(outcome ->
             switch (outcome) {
-              case Outcome.Completed _ -> "completed";
+              case Outcome.Completed done -> completed(done.as(ForEachVolume.Result.class));
               case Outcome.Failed failed ->
                   "%s: %s".formatted(failed.refusal().message(), failed.refusal().found());
               case Outcome.Cancelled _ -> "cancelled";
               case Outcome.Terminated _ -> "terminated";
             })
         .orElse("running");
+  }
+
+  private static String completed(ForEachVolume.Result result) {
+    return result.skipped().isEmpty()
+        ? "completed"
+        : "completed; skipped as still busy: " + Names.some(result.skipped());
   }
 
   private static String table(List<Row> rows) {
@@ -152,6 +164,7 @@ final class ListSchedules extends ShellCommand {
     if (row.with.containsKey("to")) words.append(" to ").append(row.with.get("to"));
     if (row.with.containsKey("rateLimit")) words.append(" at ").append(row.with.get("rateLimit"));
     if (row.with.containsKey("merge")) words.append(", merged");
+    if (row.atOnce != Turns.AT_ONCE_DEFAULT) words.append(", %d at once".formatted(row.atOnce));
     return words.toString();
   }
 }

@@ -1,5 +1,6 @@
 package io.backstay.run;
 
+import io.backstay.command.AtOnce;
 import io.backstay.command.GroupConnection;
 import io.backstay.command.SharedRetentions;
 import io.backstay.command.Shell;
@@ -33,6 +34,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -120,6 +122,8 @@ public final class PolicyCommands {
         description = "Time zone in which the days of --keep begin. Default: that of this machine.")
     private String zone;
 
+    @Mixin private AtOnce atOnce;
+
     @Override
     public Integer call() throws Exception {
       Duration interval = Span.parse(every);
@@ -167,7 +171,8 @@ public final class PolicyCommands {
         String schedule, String run, Map<String, Object> with, When when) {
       Instant now = shell.time().now();
       return new ScheduleRecord(
-          schedule, 0, volumes, run, with, when, false, now, Optional.of(name));
+              schedule, 0, volumes, run, with, when, false, now, Optional.of(name))
+          .withAtOnce(atOnce.number());
     }
 
     private String sign(SharedRetention retention) throws IOException {

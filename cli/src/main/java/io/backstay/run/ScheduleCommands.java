@@ -204,7 +204,7 @@ public final class ScheduleCommands {
 
   @Command(
       name = "trigger",
-      description = "Start a run now, unless one is in progress.",
+      description = "Run a schedule now. Volumes whose last run is still in progress are skipped.",
       footer = "  backstay schedule trigger offsite")
   static final class Trigger extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")

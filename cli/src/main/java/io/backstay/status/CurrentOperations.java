@@ -9,16 +9,15 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * Collects the operations that servers carry out for volumes now. Each server has already reported
- * their kinds; for some of them, another request returns the details.
+ * their kinds; one more request to each busy server returns the details.
  */
 final class CurrentOperations {
-  static final int QUESTIONS_MAX = 32;
 
   /** The state of an archive that is receiving an image. The sender reports the operation. */
   private static final String RECEIVING = "receiving";
@@ -27,7 +26,7 @@ final class CurrentOperations {
 
   private final VolumeAnswers heard;
   private final List<Busy> busy = new ArrayList<>();
-  private final Map<Busy, List<OperationReport>> details = new ConcurrentHashMap<>();
+  private final Map<String, Map<String, List<OperationReport>>> details = new ConcurrentHashMap<>();
 
   CurrentOperations(VolumeAnswers heard) {
     this.heard = heard;
@@ -45,17 +44,19 @@ final class CurrentOperations {
   /** The questions to send at the same time; none if no operation runs. */
   List<Runnable> questions(Servers servers) {
     return busy.stream()
-        .limit(QUESTIONS_MAX)
-        .map(one -> (Runnable) () -> ask(servers, one))
+        .map(Busy::server)
+        .distinct()
+        .map(server -> (Runnable) () -> ask(servers, server))
         .toList();
   }
 
-  private void ask(Servers servers, Busy one) {
+  private void ask(Servers servers, String server) {
     try {
       Reply reply =
-          servers.call(one.server(), new Command.ListOperations(Optional.of(one.volume())));
+          servers.call(server, new Command.ListOperations(Command.ListOperations.Which.RUNNING));
       if (reply instanceof Reply.Operations its)
-        details.put(one, its.reports().stream().filter(OperationReport::running).toList());
+        details.put(
+            server, its.reports().stream().collect(Collectors.groupingBy(OperationReport::volume)));
     } catch (IOException e) {
       // The operation is shown without details.
     } catch (InterruptedException e) {
@@ -74,10 +75,11 @@ final class CurrentOperations {
   }
 
   private Stream<CurrentOperation> at(Busy one) {
-    List<OperationReport> reports = details.get(one);
+    Map<String, List<OperationReport>> reports = details.get(one.server());
     return reports == null
         ? one.kinds().stream()
             .map(kind -> CurrentOperation.withoutDetails(one.volume(), kind, one.server()))
-        : reports.stream().map(report -> CurrentOperation.of(report, heard.now()));
+        : reports.getOrDefault(one.volume(), List.of()).stream()
+            .map(report -> CurrentOperation.of(report, heard.now()));
   }
 }

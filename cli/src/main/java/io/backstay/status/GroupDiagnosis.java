@@ -34,6 +34,12 @@ final class GroupDiagnosis {
   private final StatusReport servers;
   private final VolumeAnswers heard;
   private final Evidence.Question question;
+  private final Together together;
+
+  /** Makes calls at the same time, and waits a few seconds at most. */
+  interface Together {
+    void ask(List<Runnable> questions) throws InterruptedException;
+  }
 
   /**
    * @param servers state of the servers; its volumes are ignored
@@ -44,7 +50,9 @@ final class GroupDiagnosis {
       GroupFile group,
       StatusReport servers,
       VolumeAnswers heard,
-      Evidence.Question question) {
+      Evidence.Question question,
+      Together together) {
+    this.together = together;
     this.layout = layout;
     this.group = group;
     this.servers = servers;
@@ -58,7 +66,7 @@ final class GroupDiagnosis {
    */
   record Result(List<Problem> ofServers, Map<String, List<Problem>> ofVolumes) {}
 
-  Result of(List<ProtectionRecord> records) throws IOException {
+  Result of(List<ProtectionRecord> records) throws IOException, InterruptedException {
     LostServers lost = LostServers.find(layout, group);
     ServerProblems byServer =
         new ServerProblems(servers, layout, group, ProcessTable.ofThisMachine(), lost);
@@ -68,12 +76,16 @@ final class GroupDiagnosis {
         lost.isCatalog(catalog)
             ? Condition.LOST
             : byServer.silent().contains(catalog) ? Condition.AWAY : Condition.FINE;
-    List<VolumeDiagnosis> volumes = new ArrayList<>();
-    for (ProtectionRecord record : records) {
-      Evidence evidence =
-          new Evidence(catalog, itsRecord, record, heard.volumes(), heard.last(), heard.now());
-      volumes.add(new VolumeDiagnosis(evidence.complete(question), site));
-    }
+    List<Evidence> evidence =
+        records.stream()
+            .map(record ->
+                new Evidence(
+                    catalog, itsRecord, record, heard.volumes(), heard.last(), heard.now()))
+            .toList();
+    PathAnswers paths = new PathAnswers();
+    together.ask(paths.questions(evidence, question));
+    List<VolumeDiagnosis> volumes =
+        evidence.stream().map(one -> new VolumeDiagnosis(one.complete(paths), site)).toList();
     Map<String, List<Problem>> problems = new TreeMap<>();
     for (VolumeDiagnosis volume : volumes)
       problems.put(volume.record().volume(), volume.problems(heard.lateness(), heard.placement()));

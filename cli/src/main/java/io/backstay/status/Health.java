@@ -8,6 +8,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The result of {@code check}, for monitoring systems: whether somebody has to act.
@@ -75,6 +76,25 @@ public record Health(Level level, int volumes, List<Finding> findings) {
     findings.sort(Comparator.comparing(finding -> -rank(finding.level())));
     Level worst = findings.isEmpty() ? Level.OK : findings.getFirst().level();
     return new Health(worst, volumes.size(), List.copyOf(findings));
+  }
+
+  /** The volumes for which {@code check} would not say OK with its default limits, worst first. */
+  public static List<StatusReport.Volume> needingAttention(List<StatusReport.Volume> volumes) {
+    return volumes.stream()
+        .filter(volume -> urgency(volume) > 0)
+        .sorted(Comparator.comparing(volume -> -urgency(volume)))
+        .toList();
+  }
+
+  private static int urgency(StatusReport.Volume volume) {
+    AgesMax defaults = new AgesMax(Optional.empty(), Optional.empty());
+    return Stream.concat(
+            volume.problems().stream()
+                .map(one -> one.kind().isCritical() ? Level.CRITICAL : Level.WARNING),
+            about(volume, defaults).stream().map(Finding::level))
+        .mapToInt(Health::rank)
+        .max()
+        .orElse(0);
   }
 
   /** A known problem is worse than an unknown state. */

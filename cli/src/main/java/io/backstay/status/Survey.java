@@ -7,9 +7,12 @@ import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
 import io.backstay.group.MachineCertificates;
 import io.backstay.group.Member;
+import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
@@ -73,7 +76,8 @@ public final class Survey {
   /** Servers on other hosts. */
   private List<ServerRecord> elsewhere = List.of();
 
-  private volatile Lateness lateness = Lateness.NONE;
+  private volatile List<ScheduleRecord> schedules = List.of();
+  private final List<OperationReport> proofs = new ArrayList<>();
   private boolean isOver;
 
   /** Sends any request that proves that Temporal works. */
@@ -109,8 +113,10 @@ public final class Survey {
             .filter(server -> !group.has(server.name()))
             .toList();
     Gate others = askAll(elsewhere.stream().<Runnable>map(server -> () -> ask(server)).toList());
-    answered.await(ANSWER_MAX);
-    others.await(ANSWER_MAX);
+    Gate proven = askAll(questionsAboutProofs());
+    long until = time.nanos() + ANSWER_MAX.toNanos();
+    for (Gate gate : List.of(answered, others, proven))
+      gate.await(Duration.ofNanos(Math.max(1, until - time.nanos())));
     if (!group.isOfFirstHost()) hearOfTemporal();
     endAnswers();
     Instant now = time.now();
@@ -119,7 +125,7 @@ public final class Survey {
             volumes,
             confirmations.all(),
             now,
-            lateness,
+            new Lateness(schedules, Lateness.verified(proofs)),
             known.map(Placement::of).orElse(Placement.NONE));
     facts.keySet().forEach(name -> confirmations.confirmed(name, now));
     confirmations.write();
@@ -128,7 +134,14 @@ public final class Survey {
     StatusReport servers = servers(now, operations.all());
     try {
       GroupDiagnosis.Result diagnosis =
-          new GroupDiagnosis(layout, group, servers, heard, this::question).of(records());
+          new GroupDiagnosis(
+                  layout,
+                  group,
+                  servers,
+                  heard,
+                  this::question,
+                  all -> askAll(all).await(ANSWER_MAX))
+              .of(records());
       return servers.with(
           records().stream()
               .map(record ->
@@ -153,7 +166,7 @@ public final class Survey {
   private List<Problem> runs() {
     List<Problem> problems = new ArrayList<>();
     problems.addAll(RunProblems.of(workers));
-    known.ifPresent(view -> problems.addAll(RunProblems.of(lateness.schedules(), view)));
+    known.ifPresent(view -> problems.addAll(RunProblems.of(schedules, view)));
     return problems;
   }
 
@@ -217,12 +230,25 @@ public final class Survey {
     }
   }
 
+  /** Without the last verifications, nobody can say whether their schedule is late (rule S3). */
+  private List<Runnable> questionsAboutProofs() {
+    if (!Lateness.needsVerifications(schedules)) return List.of();
+    Command list = new Command.ListOperations(Command.ListOperations.Which.LAST_PROOFS);
+    return known.stream()
+        .flatMap(view -> view.servers(Role.ARCHIVE).stream())
+        .<Runnable>map(archive ->
+            () ->
+                question(archive.name(), list, Reply.Operations.class)
+                    .ifPresent(its -> note(() -> proofs.addAll(its.reports()))))
+        .toList();
+  }
+
   private void readCatalog() {
     try {
       CatalogView view = asked.catalog();
       note(() -> known = Optional.of(view));
-      Lateness late = new CatalogSchedules(asked).lateness();
-      note(() -> lateness = late);
+      List<ScheduleRecord> all = new CatalogSchedules(asked).all();
+      note(() -> schedules = all);
     } catch (IOException | RefusedException e) {
       note(() -> troubles.put(group.catalog().name(), String.valueOf(e.getMessage())));
     } catch (InterruptedException e) {

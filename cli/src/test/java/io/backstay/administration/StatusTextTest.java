@@ -26,6 +26,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Recoverable;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -91,8 +92,12 @@ class StatusTextTest {
   }
 
   static StatusReport.Volume volume(State archive) {
+    return volume("vol0", archive, problem("p1 has never answered"), problem("a0 has a gap"));
+  }
+
+  private static StatusReport.Volume volume(String name, State archive, Problem... problems) {
     return new StatusReport.Volume(
-        "vol0",
+        name,
         VolumeKind.LOGGED,
         1 << 30,
         "TARGET",
@@ -110,7 +115,7 @@ class StatusTextTest {
         List.of("p0", "p1"),
         List.of(),
         hops(archive),
-        List.of(problem("p1 has never answered"), problem("a0 has a gap")));
+        List.of(problems));
   }
 
   private static String text(State archive) {
@@ -118,6 +123,11 @@ class StatusTextTest {
   }
 
   private static StatusReport report(State archive, StatusReport.Server... servers) {
+    return report(List.of(volume(archive)), servers);
+  }
+
+  private static StatusReport report(
+      List<StatusReport.Volume> volumes, StatusReport.Server... servers) {
     return new StatusReport(
         "g",
         "/d",
@@ -126,7 +136,7 @@ class StatusTextTest {
         List.of(servers),
         new StatusReport.Temporal("t:1", "", Optional.empty(), true, "n", State.UP, T, NO_TEXT),
         T,
-        List.of(volume(archive)),
+        volumes,
         List.of(WAITING, RUNNING),
         Protocol.VERSION_MAX - 1,
         List.of(),
@@ -321,5 +331,19 @@ class StatusTextTest {
                     NONE,
                     List.of(DISK)));
     assertThat(Schema.of("volume-show").misfits(shown)).isEmpty();
+  }
+
+  /** Rule G9. */
+  @Test
+  void manyVolumesAreSummarisedAndThoseThatNeedAttentionAreListed() {
+    List<StatusReport.Volume> volumes = new ArrayList<>();
+    for (int i = 0; i < 498; i++) volumes.add(volume("fine" + i, State.UP));
+    volumes.add(volume("late", State.UP, problem("a0 has a gap")));
+    volumes.add(volume("silent", State.UNKNOWN));
+
+    assertThat(StatusCommand.text(report(volumes)))
+        .contains("500 volumes, 500", "1 unknown", "2 volumes need attention", "status --all")
+        .containsSubsequence("\nsilent ", "\nlate ", "! late: ")
+        .doesNotContain("fine");
   }
 }

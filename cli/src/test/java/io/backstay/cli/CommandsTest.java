@@ -359,6 +359,25 @@ class CommandsTest {
     group.backstay("volume", "clear", "disk1", "--yes").fitting("volume-clear");
   }
 
+  /** Rule G9. */
+  @Test
+  @Order(9)
+  void oneCommandAddsManyVolumesAndCanBeRepeated() throws Exception {
+    Path disk = Files.write(directory.resolve("many1.img"), new byte[1 << 20]);
+    String add =
+        "volume add --kind plain --devices %s %s %s"
+            .formatted(source, disk, directory.resolve("absent"));
+
+    var answer = group.backstay(add.split(" "));
+
+    assertThat(answer.exit()).isEqualTo(3);
+    JsonNode result = answer.shapedAs("volume-add-several");
+    assertThat(result.at("/existing/0").asText()).isEqualTo("vol0");
+    assertThat(result.at("/added/0/volume").asText()).isEqualTo("many1");
+    assertThat(result.at("/failed/0/error/code").asText()).isEqualTo("not-found");
+    group.backstay("volume", "clear", "many1", "--yes").fitting("volume-clear");
+  }
+
   /** Rule V7: a later volume with this name does not inherit them. */
   @Test
   @Order(9)

@@ -31,17 +31,16 @@ class CurrentOperationsTest {
 
   private final List<String> asked = new ArrayList<>();
 
-  /** Each volume has a running operation and one that is over; s1 does not answer. */
+  /** Two volumes have a running operation; s1 does not answer. */
   private final class Answers implements Servers {
     @Override
     public Reply call(String server, Command command) throws IOException {
-      String volume = ((Command.ListOperations) command).volume().orElseThrow();
-      asked.add(server + " " + volume);
+      asked.add(server);
       if (server.equals("s1")) throw new UnreachableException("s1 is away", null);
       return new Reply.Operations(
           List.of(
-              report(server, volume, OperationReport.State.RUNNING),
-              report(server, volume, OperationReport.State.CANCELLED)));
+              report(server, "busy", OperationReport.State.RUNNING),
+              report(server, "late", OperationReport.State.RUNNING)));
     }
 
     @Override
@@ -92,7 +91,7 @@ class CurrentOperationsTest {
   }
 
   @Test
-  void onlyAServerThatSaysThatSomethingRunsIsAskedAndOnlyForThatVolume() {
+  void onlyAServerThatSaysThatSomethingRunsIsAsked() {
     List<CurrentOperation> found =
         operations(
             Map.of(
@@ -102,7 +101,7 @@ class CurrentOperationsTest {
                         facts("idle"), facts("busy", "full-backup"), facts("late", "full-backup"))),
                 "a0",
                 new Reply.Volumes(List.of(facts("busy", "receiving")))));
-    assertThat(asked).containsExactly("s0 busy", "s0 late");
+    assertThat(asked).containsExactly("s0");
     assertThat(found).extracting(CurrentOperation::volume).containsExactly("late", "busy");
     assertThat(found.getFirst().waiting().orElseThrow().text())
         .startsWith("a0 since ")
@@ -118,10 +117,10 @@ class CurrentOperationsTest {
 
   @Test
   void manyOperationsDoNotMeanManyQuestions() {
-    int many = 3 * CurrentOperations.QUESTIONS_MAX;
+    int many = 500;
     List<Reply.VolumeFacts> volumes =
         IntStream.range(0, many).mapToObj(i -> facts("v" + i, "replicate")).toList();
-    assertThat(operations(Map.of("a0", new Reply.Volumes(volumes)))).hasSize(many);
-    assertThat(asked).hasSize(CurrentOperations.QUESTIONS_MAX);
+    assertThat(operations(Map.of("s1", new Reply.Volumes(volumes)))).hasSize(many);
+    assertThat(asked).containsExactly("s1");
   }
 }

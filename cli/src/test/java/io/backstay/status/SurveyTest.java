@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -19,8 +22,12 @@ import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -125,5 +132,47 @@ class SurveyTest {
   @Test
   void whereNothingRunsThereIsNothingToReport() throws Exception {
     assertThat(taken(List.of()).operations()).isEmpty();
+  }
+
+  private static final int MANY = 500;
+
+  /** A storage that has lost all of its volumes, so each of them needs a closer look. */
+  private static final class LostVolumes implements Servers {
+    private final List<Command> calls = new CopyOnWriteArrayList<>();
+
+    @Override
+    public Reply call(String server, Command command) throws IOException {
+      calls.add(command);
+      return switch (command) {
+        case Command.ListSchedules _ -> new Reply.Schedules(List.of());
+        case Command.ListVolumes _ -> new Reply.Volumes(List.of());
+        case Command.Describe _ -> new Answers(List.of()).call("s0", command);
+        default -> new Reply.Done();
+      };
+    }
+
+    @Override
+    public CatalogView catalog() {
+      Map<String, ProtectionRecord> volumes = new HashMap<>();
+      for (int i = 0; i < MANY; i++)
+        volumes.put(
+            "v" + i,
+            new ProtectionRecord(
+                1, "v" + i, VolumeKind.PLAIN, 4096, "/dev/v" + i, "s0", List.of("a0"), "a0"));
+      CatalogMark mark = new CatalogMark(History.first(new Random(1)), 1);
+      return new CatalogView(mark, "g", SINCE, GROUP.servers(), volumes, Map.of(), List.of());
+    }
+  }
+
+  /** Rule G9. */
+  @Test
+  void theNumberOfCallsDoesNotDependOnTheNumberOfVolumes() throws Exception {
+    LostVolumes servers = new LostVolumes();
+
+    StatusReport report =
+        new Survey(new Layout(directory), GROUP, servers, () -> {}, Time.system()).take();
+
+    assertThat(report.volumes()).hasSize(MANY);
+    assertThat(servers.calls).hasSize(5).hasAtLeastOneElementOfType(Command.AskAboutPaths.class);
   }
 }

@@ -243,7 +243,11 @@ public final class ArchiveService implements RoleService {
     return switch (command) {
       case Command.ForOperations operation -> operations.answer(operation);
       case Command.ListVolumes list ->
-          new Reply.Volumes(store.all().stream().map(this::facts).toList());
+          new Reply.Volumes(
+              store.all().stream()
+                  .filter(one -> list.includes(one.volume()))
+                  .map(this::facts)
+                  .toList());
       case Command.ListPoints list -> answers.list(list);
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.PlanRetention plan -> role.retentions().plan(plan);

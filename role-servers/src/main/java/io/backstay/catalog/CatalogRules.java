@@ -9,9 +9,11 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
+import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.FrameCodec;
+import io.backstay.wire.LongMessages;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -39,10 +41,10 @@ final class CatalogRules {
   static final int EPOCHS_MAX = 100_000;
 
   /**
-   * The reply with the whole catalog must fit into one frame. Records may use this part of it, so
-   * that there is always room for reservations.
+   * The reply with the whole catalog must fit into one message. Records may use this part of it, so
+   * that there is always room for reservations, and one frame for the schedules.
    */
-  private static final int RECORDS_BYTES_MAX = FrameCodec.HEAD_BYTES_MAX / 4 * 3;
+  private static final int RECORDS_BYTES_MAX = LongMessages.BYTES_MAX / 4 * 3;
 
   /**
    * Higher epochs are not adopted: volumes never get that far, and after the highest number there
@@ -232,7 +234,7 @@ final class CatalogRules {
             now);
     changes.add(new CatalogChange.Reserved(given));
     Decision decision = changed(state, changes, new Reply.Reserved(given));
-    return decision.next().sizes().total() > FrameCodec.HEAD_BYTES_MAX
+    return decision.next().sizes().total() > LongMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX
         ? refused(state, full("reservations", "wait until other runs have ended"))
         : decision;
   }
@@ -371,6 +373,13 @@ final class CatalogRules {
           recordBytes + " bytes");
     }
     Decision decision = changed(state, changes, reply);
+    if (decision.next().protections().size() > CatalogView.VOLUMES_MAX)
+      return refused(
+          state,
+          full(
+              "volumes",
+              "a group has at most %d volumes: clear some, or start another group"
+                  .formatted(CatalogView.VOLUMES_MAX)));
     return decision.next().sizes().recordBytes() > RECORDS_BYTES_MAX
         ? refused(state, full("records", "remove servers or volumes that are not needed any more"))
         : decision;

@@ -164,8 +164,9 @@ public final class CatalogService implements RoleService {
         else later.requireNone(store().state());
         Reply reply =
             store().answer(state -> CatalogRules.decide(state, asked, time.now(), signer));
-        yield reply instanceof Reply.CatalogRecords records
-            ? records.provenBy(proof(records.mark()))
+        yield asked instanceof Command.ReadCatalog read
+                && reply instanceof Reply.CatalogRecords records
+            ? missingPart(read, records)
             : reply;
       }
       case Command.ListVolumes _ -> new Reply.Volumes(List.of());
@@ -188,16 +189,26 @@ public final class CatalogService implements RoleService {
     else LOG.warn("{} claims to know {}, without proof", peer.name(), known);
   }
 
-  /** Many ask for the same state. */
-  private Signed proof(CatalogMark mark) {
-    Optional<Proof> known = newestProof;
-    if (known.isPresent() && known.get().mark().equals(mark)) return known.get().signed();
-    Proof proof = new Proof(mark, signer.sign(Cbor.write(mark)));
-    newestProof = Optional.of(proof);
-    return proof.signed();
+  /** Leaves out the volumes if the asking server already has the same ones. */
+  private Reply missingPart(Command.ReadCatalog read, Reply.CatalogRecords records) {
+    Proof proof = proof(records);
+    Reply.CatalogRecords proven = records.provenBy(proof.signed());
+    return read.volumes().equals(Optional.of(proof.hashOfVolumes()))
+        ? new Reply.SameVolumes(proven.withVolumes(List.of(), List.of()))
+        : proven;
   }
 
-  private record Proof(CatalogMark mark, Signed signed) {}
+  /** Many ask for the same state. */
+  private Proof proof(Reply.CatalogRecords records) {
+    CatalogMark mark = records.mark();
+    Optional<Proof> known = newestProof;
+    if (known.isPresent() && known.get().mark().equals(mark)) return known.get();
+    Proof proof = new Proof(mark, signer.sign(Cbor.write(mark)), records.hashOfVolumes());
+    newestProof = Optional.of(proof);
+    return proof;
+  }
+
+  private record Proof(CatalogMark mark, Signed signed, String hashOfVolumes) {}
 
   private CatalogStore store() throws RefusedException {
     return store.orElseThrow(

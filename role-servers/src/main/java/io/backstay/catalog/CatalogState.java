@@ -80,8 +80,8 @@ record CatalogState(
   static final int ENDED_KEPT_MIN = 1000;
 
   /**
-   * An upper bound for the size of the catalog in a frame. It is updated with each change, so that
-   * a full catalog is noticed without encoding it.
+   * An upper bound for the size of the catalog in a message. It is updated with each change, so
+   * that a full catalog is noticed without encoding it.
    *
    * @param recordBytes of servers and protections
    */

@@ -92,6 +92,7 @@ public final class ProxyService implements RoleService {
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
+                  .filter(volume -> list.includes(volume.volume()))
                   .filter(volume -> volume.state() == ProxyVolume.State.STARTED)
                   .map(this::facts)
                   .toList());

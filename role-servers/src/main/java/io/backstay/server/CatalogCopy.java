@@ -2,6 +2,7 @@ package io.backstay.server;
 
 import io.backstay.seam.Directory;
 import io.backstay.wire.Cbor;
+import io.backstay.wire.LongMessages;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,7 +35,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
   private static final int MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'C' << 24;
   private static final int VERSION = 1;
   private static final int HEADER_BYTES = 16;
-  private static final int CONTENT_BYTES_MAX = 16 << 20;
+  private static final int CONTENT_BYTES_MAX = LongMessages.BYTES_MAX;
 
   public CatalogCopy {
     Objects.requireNonNull(confirmed, "confirmed");

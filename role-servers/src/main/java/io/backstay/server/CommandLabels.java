@@ -54,6 +54,7 @@ final class CommandLabels implements AutoCloseable {
           Command.ChangeOperators _,
           Command.ListGivenCommands _,
           Command.ExamineDevice _,
+          Command.AskAboutPaths _,
           Command.ForDqlite _,
           Command.ReadCatalog _,
           Command.EndRun _,

@@ -65,6 +65,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       // runs
       case Command.ForOperations _,
           Command.FindOwnPlace _,
+          Command.AskAboutPaths _,
           Command.ExamineDevice _,
           Command.ExamineTarget _,
           Command.TakeSnapshot _,

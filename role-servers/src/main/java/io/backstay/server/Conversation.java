@@ -5,6 +5,7 @@ import io.backstay.model.GivenCommand;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.Signed;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.Time;
@@ -12,6 +13,7 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
 import io.backstay.wire.Frame;
+import io.backstay.wire.LongMessages;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -19,6 +21,8 @@ import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,7 +81,12 @@ final class Conversation {
   private boolean answer() throws IOException, InterruptedException {
     Frame frame = channel.receive();
     frame.payload().close();
-    return switch (frame.message()) {
+    // Only operators send long requests, such as a recovery kit (rule U9).
+    Message message =
+        frame.message() instanceof Message.Part first && channel.peer().role() == Role.OPERATOR
+            ? LongMessages.join(channel, first)
+            : frame.message();
+    return switch (message) {
       case Message.Request(Command command) -> request(command);
       case Message opening -> transfer(opening);
     };
@@ -95,9 +104,10 @@ final class Conversation {
             reply instanceof Reply.Refused refused ? refused.refusal().code().word() : "done")
         .record(Duration.ofNanos(time.nanos() - began));
     try {
-      send(reply);
+      if (LongMessages.mayAnswer(command)) LongMessages.send(channel, new Message.Answer(reply));
+      else send(reply);
     } catch (IllegalArgumentException tooLarge) {
-      LOG.error("the answer to {} does not fit into a frame", command, tooLarge);
+      LOG.error("the answer to {} is too large", command, tooLarge);
       send(new Reply.Refused(failed("answer", tooLarge)));
     }
     // The peer has to say Hello again on a new connection, because one side may have changed its
@@ -169,6 +179,12 @@ final class Conversation {
           yield self.hear(peer, sign, channel.remote());
         }
         case Command.ReadCatalog read -> service.answer(peer, read);
+        case Command.AskAboutPaths(List<Command> questions) -> {
+          CommandRights.requireRole(peer, command);
+          List<Reply> replies = new ArrayList<>();
+          for (Command question : questions) replies.add(reply(question));
+          yield new Reply.Answers(replies);
+        }
         case Command known -> {
           requireSameHistory(known.getClass().getSimpleName());
           yield service.answer(peer, known);

@@ -50,9 +50,14 @@ final class KnownCatalog {
 
   private final Guard lock = new Guard();
   private volatile Optional<CatalogView> newest = Optional.empty();
-  private volatile Optional<Signed> proof = Optional.empty();
+
   private volatile Optional<String> name = Optional.empty();
   private Instant copied = Instant.MIN;
+
+  /** The records behind {@link #newest}, and their hash once it was needed. Guarded by the lock. */
+  private Optional<Reply.CatalogRecords> held = Optional.empty();
+
+  private Optional<String> hashOfVolumes = Optional.empty();
 
   /**
    * The results of earlier checks. Signatures take most of the time, and few records change between
@@ -88,7 +93,7 @@ final class KnownCatalog {
     if (copy.isEmpty()) return;
     try {
       newest = Optional.of(verified(copy.get()));
-      proof = copy.get().records().proof();
+      held = Optional.of(copy.get().records());
       copied = copy.get().confirmed();
     } catch (IOException e) {
       LOG.warn("the copy of the catalog is not used: {}", e.getMessage());
@@ -138,7 +143,8 @@ final class KnownCatalog {
       leave.to(view);
       copy.store(directory);
       newest = Optional.of(view);
-      proof = records.proof();
+      held = Optional.of(records);
+      hashOfVolumes = Optional.empty();
       copied = copy.confirmed();
       other = Optional.empty();
       lines.closeIdle();
@@ -159,7 +165,10 @@ final class KnownCatalog {
   CatalogView read() throws UnreachableException, InterruptedException {
     lock.lockInterruptibly();
     try {
-      CatalogView view = taken(ask(new Command.ReadCatalog(known(), proof), REPLY_LIMIT));
+      if (hashOfVolumes.isEmpty()) hashOfVolumes = held.map(Reply.CatalogRecords::hashOfVolumes);
+      Optional<Signed> proof = held.flatMap(Reply.CatalogRecords::proof);
+      CatalogView view =
+          taken(ask(new Command.ReadCatalog(known(), proof, hashOfVolumes), REPLY_LIMIT));
       if (away) LOG.info("the catalog at {} is used again", address());
       away = false;
       return view;
@@ -190,6 +199,18 @@ final class KnownCatalog {
         CatalogCopy copy = new CatalogCopy(time.now(), records);
         CatalogView view = verified(copy);
         keep(copy, view);
+        hashOfVolumes = Optional.empty();
+        yield view;
+      }
+      case Reply.SameVolumes(Reply.CatalogRecords rest) when held.isPresent() -> {
+        requireNewer(rest.mark());
+        requireGroup(rest);
+        CatalogCopy copy =
+            new CatalogCopy(
+                time.now(), rest.withVolumes(held.get().protections(), held.get().paths()));
+        CatalogView before = newest.orElseThrow();
+        CatalogView view = view(copy, before.volumes(), before.signed());
+        keep(copy, view);
         yield view;
       }
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
@@ -207,11 +228,14 @@ final class KnownCatalog {
             .found("%s instead of %s".formatted(offered, lacking.get())));
   }
 
+  private void requireGroup(Reply.CatalogRecords given) throws IOException {
+    if (!given.group().equals(group))
+      throw new IOException("it is the catalog of group " + given.group() + ", ours is " + group);
+  }
+
   private CatalogView verified(CatalogCopy copy) throws IOException {
     Reply.CatalogRecords given = copy.records();
-    if (!given.group().equals(group)) {
-      throw new IOException("it is the catalog of group " + given.group() + ", ours is " + group);
-    }
+    requireGroup(given);
     Map<String, ProtectionRecord> volumes = new HashMap<>();
     Map<String, Signed> signed = new HashMap<>();
     Map<Signed, ProtectionRecord> trusted = new HashMap<>();
@@ -230,6 +254,12 @@ final class KnownCatalog {
       }
     }
     checked = trusted;
+    return view(copy, volumes, signed);
+  }
+
+  private static CatalogView view(
+      CatalogCopy copy, Map<String, ProtectionRecord> volumes, Map<String, Signed> signed) {
+    Reply.CatalogRecords given = copy.records();
     return new CatalogView(
         given.mark(),
         given.group(),
@@ -249,7 +279,7 @@ final class KnownCatalog {
   private void keep(CatalogCopy copy, CatalogView view) {
     boolean same = known().equals(Optional.of(view.mark()));
     newest = Optional.of(view);
-    proof = copy.records().proof();
+    held = Optional.of(copy.records());
     boolean stale = copied.isBefore(copy.confirmed().minus(COPY_AGE_MAX));
     if (same && !stale) return;
     try {

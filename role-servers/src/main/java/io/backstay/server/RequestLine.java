@@ -7,6 +7,7 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
 import io.backstay.wire.Frame;
+import io.backstay.wire.LongMessages;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -29,6 +30,9 @@ final class RequestLine implements AutoCloseable {
   private Optional<IOException> ended = Optional.empty();
   private boolean asked;
 
+  /** Whether the reply to the last request may come in parts. */
+  private volatile boolean mayBeLong;
+
   RequestLine(Channel channel, Time time) {
     this.channel = channel;
     this.time = time;
@@ -50,8 +54,9 @@ final class RequestLine implements AutoCloseable {
   Reply ask(Command command, Duration limit) throws IOException, InterruptedException {
     boolean answered = false;
     try {
+      mayBeLong = LongMessages.mayAnswer(command);
       expectReply();
-      channel.send(Frame.of(new Message.Request(command)));
+      LongMessages.send(channel, new Message.Request(command));
       Reply received = awaitReply(limit);
       answered = true;
       return received;
@@ -97,10 +102,14 @@ final class RequestLine implements AutoCloseable {
       while (true) {
         Frame frame = channel.receive();
         frame.payload().close();
-        if (!(frame.message() instanceof Message.Answer(Reply received)) || !arrived(received)) {
+        Message message =
+            frame.message() instanceof Message.Part first && mayBeLong
+                ? LongMessages.join(channel, first)
+                : frame.message();
+        if (!(message instanceof Message.Answer(Reply received)) || !arrived(received)) {
           throw new IOException(
               "%s sent an unexpected %s"
-                  .formatted(channel.peer().name(), frame.message().getClass().getSimpleName()));
+                  .formatted(channel.peer().name(), message.getClass().getSimpleName()));
         }
       }
     } catch (IOException e) {

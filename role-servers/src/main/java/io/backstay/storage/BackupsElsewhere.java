@@ -107,7 +107,7 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
   /** Empty if the server does not answer. */
   private Optional<Reply.Volumes> volumes(String server) throws IOException, InterruptedException {
     try {
-      Reply reply = parts.servers().call(server, new Command.ListVolumes());
+      Reply reply = parts.servers().call(server, new Command.ListVolumes(record.volume()));
       return reply instanceof Reply.Volumes its ? Optional.of(its) : Optional.empty();
     } catch (UnreachableException e) {
       return Optional.empty();

@@ -151,7 +151,11 @@ public final class StorageService implements RoleService {
     return switch (command) {
       case Command.ForOperations operation -> operations.answer(operation);
       case Command.ListVolumes list ->
-          new Reply.Volumes(store.all().stream().map(this::facts).toList());
+          new Reply.Volumes(
+              store.all().stream()
+                  .filter(one -> list.includes(one.volume()))
+                  .map(this::facts)
+                  .toList());
       case Command.ExamineDevice examine -> found(examine);
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.ForLoggedVolume change -> loggedCommands.answer(change, this::facts);

@@ -18,7 +18,6 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -100,7 +99,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
       case Command.Watch watch -> new Reply.Operation(watch(watch.volume(), watch.operation()));
       case Command.Cancel cancel ->
           new Reply.Operation(cancel(cancel.volume(), cancel.operation()));
-      case Command.ListOperations list -> new Reply.Operations(list(list.volume()));
+      case Command.ListOperations list -> new Reply.Operations(select(list));
       case Command.FindRecord find ->
           new Reply.SignedRecord(
               store
@@ -268,20 +267,25 @@ public final class Operations<M extends VolumeMetadata<M>> {
         "no operation %s of %s is known here".formatted(operation, volume));
   }
 
-  /** The ledger, newest first. */
-  public List<OperationReport> list(Optional<String> volume) {
+  /**
+   * Reads one volume at a time, so that the reports of all ledgers are never in memory together.
+   */
+  List<OperationReport> select(Command.ListOperations wanted) {
+    var selection = new ReportSelection(wanted.which());
+    for (M known : store.all())
+      if (wanted.volume().map(known.volume()::equals).orElse(true)) selection.add(reports(known));
+    return selection.newestFirst();
+  }
+
+  private List<OperationReport> reports(M known) {
     List<OperationReport> reports = new ArrayList<>();
-    for (M known : store.all()) {
-      if (volume.isPresent() && !volume.get().equals(known.volume())) continue;
-      for (LedgerEntry entry : known.ledger().entries()) {
-        RunningOperation live = running.get(entry.operation());
-        reports.add(
-            live == null
-                ? entry.report(known.volume(), server, "", Optional.empty())
-                : live.current().report(known.volume(), server, live.step(), live.waiting()));
-      }
+    for (LedgerEntry entry : known.ledger().entries()) {
+      RunningOperation live = running.get(entry.operation());
+      reports.add(
+          live == null
+              ? entry.report(known.volume(), server, "", Optional.empty())
+              : live.current().report(known.volume(), server, live.step(), live.waiting()));
     }
-    reports.sort(Comparator.comparing(OperationReport::started).reversed());
     return reports;
   }
 

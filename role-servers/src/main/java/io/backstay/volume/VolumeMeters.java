@@ -2,6 +2,7 @@ package io.backstay.volume;
 
 import io.backstay.model.OperationReport;
 import io.backstay.seam.Time;
+import io.backstay.wire.Command.ListOperations;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -9,7 +10,6 @@ import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -74,7 +74,7 @@ public final class VolumeMeters {
 
   private void refresh() {
     List<OperationReport> running =
-        operations.list(Optional.empty()).stream().filter(OperationReport::running).toList();
+        operations.select(new ListOperations(ListOperations.Which.RUNNING));
     done.register(
         running.stream().map(r -> MultiGauge.Row.of(tags(r), (double) r.bytesDone())).toList(),
         true);

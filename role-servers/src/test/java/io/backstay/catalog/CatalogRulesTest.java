@@ -14,15 +14,19 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
+import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.FrameCodec;
+import io.backstay.wire.LongMessages;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CatalogRulesTest {
@@ -398,11 +402,12 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aFullCatalogRefusesRecordsAndStillFitsAFrame() {
+  void aFullCatalogRefusesRecordsAndStillFitsAMessage() {
     CatalogState state = EMPTY;
     Reply reply = new Reply.Done();
+    String address = "x".repeat(CatalogRules.RECORD_BYTES_MAX - 500);
     for (int i = 0; !refusedForSpace(reply); i++) {
-      ServerRecord large = new ServerRecord("a" + i, Role.ARCHIVE, "n0", "x".repeat(3000), "");
+      ServerRecord large = new ServerRecord("a" + i, Role.ARCHIVE, "n0", address, "");
       Decision decision = decide(state, new Command.WriteServer(large, 0));
       state = decision.next();
       reply = decision.reply();
@@ -416,7 +421,41 @@ class CatalogRulesTest {
     assertThat(state.servers().size()).isGreaterThan(200);
     assertThat(state.reservations()).isNotEmpty();
     assertThat(Cbor.write(new Message.Answer(state.records())).length)
-        .isLessThanOrEqualTo(FrameCodec.HEAD_BYTES_MAX);
+        .isLessThanOrEqualTo(LongMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX);
+  }
+
+  /** Rule G9. */
+  @Test
+  void aGroupWithTheMostVolumesRefusesAnother() throws Exception {
+    List<Signed> records =
+        IntStream.range(1, CatalogView.VOLUMES_MAX)
+            .mapToObj(i -> UNSIGNED.sign(Cbor.write(record("v" + i, 1))))
+            .toList();
+    var snapshot =
+        new CatalogState.Snapshot(
+            EMPTY.history(),
+            "g",
+            List.of(),
+            records,
+            List.of(),
+            Map.of(),
+            null,
+            null,
+            null,
+            Optional.empty(),
+            null);
+    CatalogState state =
+        after(
+            CatalogState.of(snapshot, 1),
+            reserve("last", ADD_VOLUME, "r1"),
+            new Command.WriteProtection(1, record("last", 1)),
+            reserve("more", ADD_VOLUME, "r2"));
+
+    assertThat(state.protections()).hasSize(CatalogView.VOLUMES_MAX);
+    assertThat(
+            refusedForSpace(
+                decide(state, new Command.WriteProtection(1, record("more", 1))).reply()))
+        .isTrue();
   }
 
   @Test

@@ -214,4 +214,22 @@ class CatalogServiceTest {
       return false;
     }
   }
+
+  /** Rule G9. */
+  @Test
+  void volumesAreSentOnlyIfTheyDifferFromTheCopy() throws Exception {
+    catalog.start();
+    catalog.answer(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
+    var copy = (Reply.CatalogRecords) catalog.answer(OPERATOR, new Command.ReadCatalog());
+    Command again =
+        new Command.ReadCatalog(
+            Optional.empty(), Optional.empty(), Optional.of(copy.hashOfVolumes()));
+
+    catalog.answer(OPERATOR, reserve("vol1", ADD_VOLUME, "r2"));
+    assertThat(((Reply.SameVolumes) catalog.answer(OPERATOR, again)).rest().reservations())
+        .hasSize(2);
+
+    catalog.answer(OPERATOR, new Command.WriteProtection(1, record("vol0", 1)));
+    assertThat(((Reply.CatalogRecords) catalog.answer(OPERATOR, again)).protections()).hasSize(1);
+  }
 }

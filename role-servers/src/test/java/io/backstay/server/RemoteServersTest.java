@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.Signer;
+import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.ProtectionRecord;
@@ -22,7 +23,12 @@ import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.Frame;
+import io.backstay.wire.FrameCodec;
+import io.backstay.wire.Message;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -38,6 +44,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -86,6 +93,7 @@ class RemoteServersTest {
   /** A server whose answers a test decides. */
   private final class Running implements RoleService {
     final AtomicInteger asked = new AtomicInteger();
+    final AtomicInteger shortened = new AtomicInteger();
     final MemoryNetwork network;
     final CountDownLatch never = new CountDownLatch(1);
 
@@ -107,7 +115,13 @@ class RemoteServersTest {
     public Reply answer(Peer peer, Command command) throws InterruptedException {
       asked.incrementAndGet();
       return switch (command) {
+        case Command.ReadCatalog read
+            when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> {
+          shortened.incrementAndGet();
+          yield new Reply.SameVolumes(records.withVolumes(List.of(), List.of()));
+        }
         case Command.ReadCatalog read -> records;
+
         case Command.ListVolumes hangs -> {
           never.await();
           yield new Reply.Done();
@@ -166,6 +180,63 @@ class RemoteServersTest {
     assertThat(view.confirmed()).isEqualTo(NOON);
     assertThat(view.volumes()).containsEntry("vol0", RECORD);
     assertThat(view.signed()).containsEntry("vol0", records.protections().getFirst());
+  }
+
+  /** Rule G9. The signatures are not checked here, which would take seconds. */
+  @Test
+  void theCatalogOfAFullGroupArrivesAndIsCopied() throws Exception {
+    Signed one = records.protections().getFirst();
+    List<Signed> all =
+        IntStream.range(0, CatalogView.VOLUMES_MAX)
+            .mapToObj(i -> Bytes.of(Cbor.write(RECORD.named("vol" + i))))
+            .map(content -> new Signed(content, one.signature(), one.certificate()))
+            .toList();
+    records = records(8, "a0:1", all).withVolumes(all, all);
+    assertThat(Cbor.write(records).length).isGreaterThan(4 * FrameCodec.HEAD_BYTES_MAX);
+
+    assertThat(servers(RemoteServersTest::unchecked).catalog().volumes()).hasSize(all.size());
+    catalog.die();
+    assertThat(servers(RemoteServersTest::unchecked).catalog().volumes()).hasSize(all.size());
+  }
+
+  private static ProtectionRecord unchecked(Signed signed) {
+    try {
+      return Cbor.volume(signed);
+    } catch (IOException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Rule U9. */
+  @Test
+  void aLongAnswerToAShortQuestionIsRejected() throws Exception {
+    Network.Listener hostile =
+        new MemoryNetwork(wire, new Peer("g", "a0", Role.ARCHIVE)).listen("a0:2");
+    open.push(hostile);
+    try (Channel asking = new MemoryNetwork(wire, WORKER).connect("a0:2");
+        Channel answering = hostile.accept();
+        RequestLine line = new RequestLine(asking, Time.system())) {
+      answering.send(Frame.of(new Message.Part(Bytes.of(new byte[1]), false)));
+
+      assertThatThrownBy(() -> line.ask(new Command.Describe(), Duration.ofMinutes(1)))
+          .hasMessageContaining("unexpected Part");
+    }
+  }
+
+  @Test
+  void unchangedVolumesAreNotSentAgainAndStayInTheCopy() throws Exception {
+    RemoteServers servers = servers();
+    servers.catalog();
+    records = records(8, "a0:2", records.protections());
+
+    assertThat(servers.catalog().server("a0").orElseThrow().address()).isEqualTo("a0:2");
+    assertThat(catalog.shortened).hasValue(1);
+    assertThat(CatalogCopy.load(copies).orElseThrow().records()).isEqualTo(records);
+
+    records = records(9, "a0:2", List.of());
+    assertThat(servers.catalog().volumes()).isEmpty();
+    records = records(10, "a0:2", List.of(signer.sign(RECORD)));
+    assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
   }
 
   /** With hundreds of volumes, the signatures would use most of a processor. */
@@ -353,17 +424,14 @@ class RemoteServersTest {
   }
 
   private RemoteServers servers() throws IOException {
+    return servers(new GroupAuthority(ca.authority(), "s0", "n0", time));
+  }
+
+  private RemoteServers servers(RecordCheck check) throws IOException {
     GroupDialer dialer =
         new GroupDialer(
             new MemoryNetwork(wire, WORKER), new HelloHandshake("g", "w0", "test", time));
-    RemoteServers servers =
-        new RemoteServers(
-            "g",
-            "c0:1",
-            dialer,
-            new GroupAuthority(ca.authority(), "s0", "n0", time),
-            copies,
-            time);
+    RemoteServers servers = new RemoteServers("g", "c0:1", dialer, check, copies, time);
     open.push(servers);
     return servers;
   }

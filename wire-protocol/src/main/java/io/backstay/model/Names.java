@@ -20,6 +20,8 @@ public final class Names {
 
   private static final String ASIDE = "~";
 
+  private static final int SHOWN_MAX = 10;
+
   private Names() {}
 
   /**
@@ -90,5 +92,12 @@ public final class Names {
     CRC32C sum = new CRC32C();
     sum.update(name.getBytes(StandardCharsets.UTF_8));
     return "%s-%08x".formatted(name.substring(0, charactersMax - 9), sum.getValue());
+  }
+
+  /** The first few names for a message, such as "a, b, c and 480 more". */
+  public static String some(List<String> names) {
+    if (names.size() <= SHOWN_MAX) return String.join(", ", names);
+    return "%s and %d more"
+        .formatted(String.join(", ", names.subList(0, SHOWN_MAX)), names.size() - SHOWN_MAX);
   }
 }

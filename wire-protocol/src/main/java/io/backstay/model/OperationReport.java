@@ -77,4 +77,13 @@ public record OperationReport(
   public boolean running() {
     return state == State.RUNNING;
   }
+
+  /** Whether this is a verification or a drill that found the data intact. */
+  public boolean proves() {
+    return switch (result.orElse(null)) {
+      case WorkResult.Verified _, WorkResult.Drilled _ -> true;
+      case WorkResult.SourceVerified its -> its.proven();
+      case null, default -> false;
+    };
+  }
 }

@@ -20,6 +20,7 @@ import java.util.Optional;
  * @param with further fields of its input
  * @param since time when it was added or last resumed; no earlier run counts as missed
  * @param policy name of the policy to which it belongs; empty if there is none
+ * @param atOnce number of volumes that each server works on at the same time; empty for the default
  */
 public record ScheduleRecord(
     String name,
@@ -30,7 +31,8 @@ public record ScheduleRecord(
     When when,
     boolean paused,
     Instant since,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> policy) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> policy,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> atOnce) {
 
   /** The times at which a schedule starts its runs. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
@@ -87,6 +89,20 @@ public record ScheduleRecord(
     Objects.requireNonNull(since, "since");
   }
 
+  /** A schedule with the default number of volumes at once. */
+  public ScheduleRecord(
+      String name,
+      long version,
+      String volumes,
+      String run,
+      Map<String, Object> with,
+      When when,
+      boolean paused,
+      Instant since,
+      Optional<String> policy) {
+    this(name, version, volumes, run, with, when, paused, since, policy, Optional.empty());
+  }
+
   /** A schedule that does not belong to a policy. */
   public ScheduleRecord(
       String name,
@@ -101,12 +117,27 @@ public record ScheduleRecord(
   }
 
   public ScheduleRecord withVersion(long newVersion) {
-    return new ScheduleRecord(name, newVersion, volumes, run, with, when, paused, since, policy);
+    return new ScheduleRecord(
+        name, newVersion, volumes, run, with, when, paused, since, policy, atOnce);
+  }
+
+  public ScheduleRecord withAtOnce(Optional<Integer> number) {
+    return new ScheduleRecord(
+        name, version, volumes, run, with, when, paused, since, policy, number);
   }
 
   /** Paused, or resumed at that time. */
   public ScheduleRecord paused(boolean nowPaused, Instant now) {
     return new ScheduleRecord(
-        name, version, volumes, run, with, when, nowPaused, nowPaused ? since : now, policy);
+        name,
+        version,
+        volumes,
+        run,
+        with,
+        when,
+        nowPaused,
+        nowPaused ? since : now,
+        policy,
+        atOnce);
   }
 }

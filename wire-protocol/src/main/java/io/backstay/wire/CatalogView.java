@@ -33,6 +33,12 @@ public record CatalogView(
     List<Reservation> reservations,
     List<Signed> paths,
     boolean isCopy) {
+  /**
+   * The most volumes in one group. Every message and workflow history that grows with the number of
+   * volumes is sized for this many (rule G9).
+   */
+  public static final int VOLUMES_MAX = 4000;
+
   public CatalogView {
     paths = List.copyOf(paths);
     servers = List.copyOf(servers);

@@ -18,6 +18,8 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -127,7 +129,11 @@ public final class Cbor {
   /** SHA-256 in hex of the CBOR of a value: equal inputs have equal hashes (rule K3). */
   public static String hash(Object value) {
     try {
-      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(write(value)));
+      MessageDigest digest = MessageDigest.getInstance("SHA-256");
+      CBOR.writeValue(new DigestOutputStream(OutputStream.nullOutputStream(), digest), value);
+      return HexFormat.of().formatHex(digest.digest());
+    } catch (IOException e) {
+      throw new IllegalArgumentException("no CBOR for a " + value.getClass().getSimpleName(), e);
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("every JDK has SHA-256", e);
     }

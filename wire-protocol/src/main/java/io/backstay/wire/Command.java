@@ -16,6 +16,7 @@ import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -106,8 +107,34 @@ public sealed interface Command {
   /**
    * The ledger, newest first. {@code run list} shows it if Temporal is away (rule F4). Answered by
    * {@link Reply.Operations}.
+   *
+   * @param volume empty for all volumes
    */
-  record ListOperations(Optional<String> volume) implements ForOperations {}
+  record ListOperations(Optional<String> volume, Which which) implements ForOperations {
+    /** The ledgers of many volumes are too long for one answer, so the server selects. */
+    public enum Which {
+      /** The newest 1,000 of any kind. */
+      NEWEST,
+      RUNNING,
+      /** Restore drills that succeeded. */
+      DRILLS,
+      /** For each volume, the verification that succeeded last. */
+      LAST_PROOFS
+    }
+
+    public ListOperations {
+      which = Objects.requireNonNullElse(which, Which.NEWEST);
+    }
+
+    public ListOperations(Optional<String> volume) {
+      this(volume, Which.NEWEST);
+    }
+
+    /** For all volumes. */
+    public ListOperations(Which which) {
+      this(Optional.empty(), which);
+    }
+  }
 
   /**
    * The newest record of a volume that this server has seen (rule M3). Answered by {@link
@@ -119,8 +146,39 @@ public sealed interface Command {
     }
   }
 
-  /** All volumes that this server knows. Answered by {@link Reply.Volumes}. */
-  record ListVolumes() implements Command {}
+  /**
+   * The volumes that this server knows. Answered by {@link Reply.Volumes}.
+   *
+   * @param volume only this one; empty for all
+   */
+  record ListVolumes(@JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> volume)
+      implements Command {
+    public ListVolumes() {
+      this(Optional.empty());
+    }
+
+    public ListVolumes(String volume) {
+      this(Optional.of(volume));
+    }
+
+    public boolean includes(String name) {
+      return volume.map(name::equals).orElse(true);
+    }
+  }
+
+  /**
+   * Several questions about paths in one call (rule G9). Answered by {@link Reply.Answers}.
+   *
+   * @param questions each one an {@link ExamineDevice} or a {@link FindOwnPlace}
+   */
+  record AskAboutPaths(List<Command> questions) implements Command {
+    public AskAboutPaths {
+      questions = List.copyOf(questions);
+      if (!questions.stream()
+          .allMatch(one -> one instanceof ExamineDevice || one instanceof FindOwnPlace))
+        throw new IllegalArgumentException("not all questions are about paths");
+    }
+  }
 
   /**
    * Use this certificate from now on: the next one for the same key (rule N5). The authority of the
@@ -444,11 +502,18 @@ public sealed interface Command {
    *     files are an older copy (rule J5)
    * @param proof signature of the catalog for this state. Without it, the catalog ignores a later
    *     state (rule U9)
+   * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the asking server's copy. If the
+   *     catalog's hash is the same, it answers with {@link Reply.SameVolumes}
    */
   record ReadCatalog(
       Optional<CatalogMark> known,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> volumes)
       implements ForCatalog {
+    public ReadCatalog(Optional<CatalogMark> known, Optional<Signed> proof) {
+      this(known, proof, Optional.empty());
+    }
+
     /** For a server without a copy. */
     public ReadCatalog() {
       this(Optional.empty(), Optional.empty());

@@ -33,7 +33,7 @@ public final class ConnectedClients {
    */
   public static void requireNone(Servers servers, String storage, String volume)
       throws RefusedException, IOException, InterruptedException {
-    Reply reply = servers.call(storage, new Command.ListVolumes());
+    Reply reply = servers.call(storage, new Command.ListVolumes(volume));
     if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes)))
       throw new IOException("%s answered %s".formatted(storage, reply));
     for (Reply.VolumeFacts facts : volumes)

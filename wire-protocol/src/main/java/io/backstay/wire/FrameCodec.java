@@ -28,7 +28,7 @@ import java.util.zip.CRC32C;
 public final class FrameCodec {
   public static final int HEADER_BYTES = 16;
 
-  /** Large enough for a whole catalog with about a thousand signed records. */
+  /** Larger requests and answers are split: see {@link LongMessages}. */
   public static final int HEAD_BYTES_MAX = 1024 * 1024;
 
   private static final int MAGIC = 'B' | 'K' << 8 | 'S' << 16 | '1' << 24;
@@ -37,6 +37,15 @@ public final class FrameCodec {
       keepAlive().order(ByteOrder.LITTLE_ENDIAN).getInt(12);
 
   private FrameCodec() {}
+
+  /** A message does not fit into one frame. */
+  public static final class HeadTooLargeException extends IllegalArgumentException {
+    private static final long serialVersionUID = 1L;
+
+    HeadTooLargeException(String message) {
+      super(message);
+    }
+  }
 
   /** The lengths from the first 16 bytes of a frame. */
   public record Header(int headBytes, int payloadBytes, int checksum) {
@@ -62,7 +71,7 @@ public final class FrameCodec {
   public static ByteBuffer encodePrefix(Frame frame) {
     byte[] head = Cbor.write(frame.message());
     if (head.length > HEAD_BYTES_MAX) {
-      throw new IllegalArgumentException(
+      throw new HeadTooLargeException(
           "a %s of %d bytes does not fit a frame, the limit is %d"
               .formatted(frame.message().getClass().getSimpleName(), head.length, HEAD_BYTES_MAX));
     }

@@ -45,6 +45,13 @@ public sealed interface Message {
     }
   }
 
+  /** A piece of a {@link Request} or an {@link Answer}: see {@link LongMessages}. */
+  record Part(Bytes bytes, boolean last) implements Message {
+    public Part {
+      if (bytes == null || bytes.size() == 0) throw new IllegalArgumentException("an empty part");
+    }
+  }
+
   /** One command; answered by exactly one {@link Answer}. */
   record Request(Command command) implements Message {
     public Request {

@@ -21,6 +21,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -359,10 +360,32 @@ public sealed interface Reply {
 
   record SnapshotTaken(Cut cut) implements Reply {}
 
+  /** The replies to {@link Command.AskAboutPaths}, in the order of the questions. */
+  record Answers(List<Reply> replies) implements Reply {
+    public Answers {
+      replies = List.copyOf(replies);
+    }
+  }
+
+  /**
+   * @param volumes sorted by name
+   */
   record Volumes(List<VolumeFacts> volumes) implements Reply {
+    public Volumes {
+      volumes = volumes.stream().sorted(Comparator.comparing(VolumeFacts::volume)).toList();
+    }
+
     /** Empty if the server does not know the volume. */
     public Optional<VolumeFacts> find(String volume) {
-      return volumes.stream().filter(one -> one.volume().equals(volume)).findFirst();
+      int from = 0;
+      for (int to = volumes.size(); from < to; ) {
+        int middle = (from + to) >>> 1;
+        int order = volumes.get(middle).volume().compareTo(volume);
+        if (order == 0) return Optional.of(volumes.get(middle));
+        if (order < 0) from = middle + 1;
+        else to = middle;
+      }
+      return Optional.empty();
     }
   }
 
@@ -421,7 +444,17 @@ public sealed interface Reply {
   record Granted(Optional<Signed> grant) implements Reply {}
 
   /**
-   * The whole catalog at one revision. It is small, so all servers keep a copy (rule K1).
+   * The catalog without the records and paths of its volumes, which the asking server already has.
+   * They are nearly all of its bytes and rarely change (rule G9).
+   */
+  record SameVolumes(CatalogRecords rest) implements Reply {
+    public SameVolumes {
+      Objects.requireNonNull(rest, "rest");
+    }
+  }
+
+  /**
+   * The whole catalog at one revision. All servers keep a copy (rule K1).
    *
    * @param mark state of the catalog, to recognise newer copies (rule J3)
    * @param serverVersions versions for {@link Command.WriteServer}, by server name
@@ -485,6 +518,24 @@ public sealed interface Reply {
           schedules,
           paths,
           Optional.empty());
+    }
+
+    /** Equal for two states if their volumes have the same records and paths. */
+    public String hashOfVolumes() {
+      return Cbor.hash(List.of(protections, paths));
+    }
+
+    public CatalogRecords withVolumes(List<Signed> newProtections, List<Signed> newPaths) {
+      return new CatalogRecords(
+          mark,
+          group,
+          servers,
+          serverVersions,
+          newProtections,
+          reservations,
+          schedules,
+          newPaths,
+          proof);
     }
 
     public CatalogRecords provenBy(Signed signedMark) {

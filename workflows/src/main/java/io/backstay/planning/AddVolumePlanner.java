@@ -31,7 +31,8 @@ final class AddVolumePlanner {
   AddVolumePlan plan(Plan.Head head, AddVolume.Input input, String run) throws RefusedException {
     AddVolumePlan.Wanted wanted = input.wanted();
     CatalogView view = calls.catalog();
-    Set<String> away = AddVolumePlan.choosesArchives(view, wanted) ? asked.away(view) : Set.of();
+    Set<String> away =
+        AddVolumePlan.choosesArchives(view, wanted) ? asked.away(view, input.volume()) : Set.of();
     AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted, away);
     AddVolumePlan.Found found = found(wanted, parties.storage().name());
     Optional<ProtectionRecord> existing = Optional.ofNullable(view.volumes().get(input.volume()));

@@ -159,7 +159,13 @@ public final class Planner implements PlanActivities {
                 : null;
         runs.add(
             new ForEachPlan.Each(
-                volume, each.workflowId(), each.summary(), fields, other, machine));
+                volume,
+                each.workflowId(),
+                each.summary(),
+                null,
+                other,
+                machine,
+                ForEachPlan.servers(input.run(), input.with(), view.volumes().get(volume))));
       }
       return new ForEachPlan(
           head(),

@@ -33,7 +33,7 @@ final class RecoveryPlanner {
             view.servers(Role.CATALOG).getFirst().name(),
             Condition.FINE,
             record,
-            new ServersAsked(calls).volumes(servers),
+            new ServersAsked(calls).about(volume, servers),
             Map.of(),
             view.confirmed());
     VolumeDiagnosis diagnosis =

@@ -25,7 +25,7 @@ record ServersAsked(ServerCalls calls) {
   Map<String, Reply.VolumeFacts> facts(String volume, List<String> servers) {
     Map<String, Reply.VolumeFacts> facts = new TreeMap<>();
     for (String server : servers) {
-      var volumes = calls.ask(server, new Command.ListVolumes(), Reply.Volumes.class);
+      var volumes = calls.ask(server, new Command.ListVolumes(volume), Reply.Volumes.class);
       ServerCalls.known(volumes, volume).ifPresent(its -> facts.put(server, its));
     }
     return facts;
@@ -55,14 +55,20 @@ record ServersAsked(ServerCalls calls) {
    */
   Map<String, Optional<Reply.VolumeFacts>> answers(String volume, Collection<String> servers) {
     Map<String, Optional<Reply.VolumeFacts>> answers = new HashMap<>();
-    volumes(servers).forEach((server, its) -> answers.put(server, ServerCalls.known(its, volume)));
+    about(volume, servers)
+        .forEach((server, its) -> answers.put(server, ServerCalls.known(its, volume)));
     return answers;
   }
 
-  /** The archives of the group that do not answer. */
-  Set<String> away(CatalogView view) {
+  /** Like {@link #volumes}, for one volume. */
+  Map<String, Reply.Volumes> about(String volume, Collection<String> servers) {
+    return calls.askThoseThere(servers, new Command.ListVolumes(volume), Reply.Volumes.class);
+  }
+
+  /** The archives of the group that do not answer a question about this volume. */
+  Set<String> away(CatalogView view, String volume) {
     Set<String> away = new HashSet<>(archives(view));
-    away.removeAll(volumes(archives(view)).keySet());
+    away.removeAll(about(volume, archives(view)).keySet());
     return away;
   }
 
@@ -73,7 +79,7 @@ record ServersAsked(ServerCalls calls) {
   List<String> left(CatalogView view, ProtectionRecord record) {
     List<String> others =
         archives(view).stream().filter(name -> !record.copies().contains(name)).toList();
-    return volumes(others).entrySet().stream()
+    return about(record.volume(), others).entrySet().stream()
         .filter(answer ->
             ServerCalls.known(answer.getValue(), record.volume())
                 .filter(its -> its.recordVersion() >= record.born().orElse(0L))

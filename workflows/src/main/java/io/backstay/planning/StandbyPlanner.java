@@ -45,7 +45,7 @@ final class StandbyPlanner {
 
   private Optional<Reply.VolumeFacts> facts(String server, String volume) {
     return ServerCalls.known(
-        calls.ask(server, new Command.ListVolumes(), Reply.Volumes.class), volume);
+        calls.ask(server, new Command.ListVolumes(volume), Reply.Volumes.class), volume);
   }
 
   SwitchTargetPlan switchTarget(
@@ -59,7 +59,8 @@ final class StandbyPlanner {
         facts(server, record.volume()).ifPresent(its -> facts.put(server, its));
       // The user may accept that the target does not answer.
       calls
-          .askIfThere(record.storage(), new Command.ListVolumes(), Reply.Volumes.class)
+          .askIfThere(
+              record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
           .flatMap(volumes -> ServerCalls.known(volumes, record.volume()))
           .ifPresent(its -> facts.put(record.storage(), its));
     }

@@ -2,13 +2,12 @@ package io.backstay.policy;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.CatalogView;
-import java.time.Instant;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -26,30 +25,44 @@ public record ForEachPlan(
     List<Each> runs,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> missing)
     implements Plan {
-  /** Limits the number of volumes, because Temporal ends a run whose history is too long. */
-  private static final int VOLUMES_MAX = 4000;
-
   /**
-   * @param input of the run, as JSON
+   * @param input of the run, as JSON; null if it differs from that of the others only in the volume
    * @param other workflow type, if it differs from that of the plan; null otherwise
    * @param machine equal for the backups of all disks of one virtual machine; null for other runs
+   * @param servers that the run needs, first the one that does most of the work
    */
-  @JsonInclude(JsonInclude.Include.NON_NULL)
+  @JsonInclude(JsonInclude.Include.NON_EMPTY)
   public record Each(
       String volume,
       String workflowId,
       String summary,
       Map<String, Object> input,
       String other,
-      String machine) {
+      String machine,
+      List<String> servers) {
+    public Each {
+      servers = servers == null ? List.of() : List.copyOf(servers);
+    }
+
     public Each(String volume, String workflowId, String summary, Map<String, Object> input) {
-      this(volume, workflowId, summary, input, null, null);
+      this(volume, workflowId, summary, input, null, null, null);
     }
   }
 
   public ForEachPlan {
     runs = List.copyOf(runs);
     missing = missing == null ? List.of() : List.copyOf(missing);
+  }
+
+  /** The servers that a run of this type needs for a volume: see {@link Each#servers}. */
+  public static List<String> servers(
+      String run, Map<String, Object> with, ProtectionRecord record) {
+    String archive = with.get("archive") instanceof String named ? named : record.primary();
+    return switch (run) {
+      case "Replicate" -> List.of(archive, String.valueOf(with.get("to")));
+      case "RestoreDrill", "Retain", "VerifyRestore" -> List.of(archive);
+      default -> List.of(record.storage(), archive);
+    };
   }
 
   /**
@@ -64,12 +77,6 @@ public record ForEachPlan(
     Pattern pattern = Names.matching(wanted);
     List<String> found =
         names.stream().filter(name -> pattern.matcher(name).matches()).sorted().toList();
-    if (found.size() > VOLUMES_MAX)
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "these are too many volumes for one run")
-              .attempted("find " + wanted)
-              .found("%d volumes match, %d are possible".formatted(found.size(), VOLUMES_MAX))
-              .next("start several runs, each for a part of the names"));
     if (!found.isEmpty()) return found;
     throw new RefusedException(
         view.absent(
@@ -78,28 +85,7 @@ public record ForEachPlan(
                 .found(
                     names.isEmpty()
                         ? "there is no volume"
-                        : "there are "
-                            + names.stream().sorted().collect(Collectors.joining(", ")))));
-  }
-
-  /**
-   * The backups of disks whose new points are older than that of another disk of the same virtual
-   * machine. That happens if the machine or the storage stops between the two.
-   *
-   * @param times of the new points, by volume
-   */
-  public ForEachPlan behind(Map<String, Instant> times) {
-    Map<String, Instant> newest = new HashMap<>();
-    for (Each each : runs)
-      if (each.machine() != null && times.containsKey(each.volume()))
-        newest.merge(
-            each.machine(), times.get(each.volume()), (one, two) -> one.isAfter(two) ? one : two);
-    List<Each> behind =
-        runs.stream()
-            .filter(each -> each.machine() != null && times.containsKey(each.volume()))
-            .filter(each -> times.get(each.volume()).isBefore(newest.get(each.machine())))
-            .toList();
-    return new ForEachPlan(head, volume, run, behind, null);
+                        : "there are " + Names.some(names.stream().sorted().toList()))));
   }
 
   /**
@@ -129,7 +115,6 @@ public record ForEachPlan(
   @Override
   public String words() {
     return "%s for %d volumes: %s"
-        .formatted(
-            run, runs.size(), runs.stream().map(Each::volume).collect(Collectors.joining(", ")));
+        .formatted(run, runs.size(), Names.some(runs.stream().map(Each::volume).toList()));
   }
 }

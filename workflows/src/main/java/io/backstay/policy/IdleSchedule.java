@@ -85,7 +85,7 @@ public record IdleSchedule(
 
   /** The problem in words. */
   public String words() {
-    String which = String.join(", ", volumes);
+    String which = Names.some(volumes);
     return switch (reason) {
       case NO_VOLUME_MATCHES -> "no volume matches '%s'".formatted(which);
       case UNKNOWN_ARCHIVE -> "there is no archive " + archive;

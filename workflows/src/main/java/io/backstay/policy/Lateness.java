@@ -6,7 +6,6 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.WorkResult;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -70,20 +69,12 @@ public record Lateness(List<ScheduleRecord> schedules, Map<Copy, Instant> verifi
   public static Map<Copy, Instant> verified(Collection<OperationReport> reports) {
     Map<Copy, Instant> verified = new HashMap<>();
     for (OperationReport one : reports)
-      if (hasProven(one.result()))
+      if (one.proves())
         verified.merge(
             new Copy(one.server(), one.volume()),
             one.lastProgress(),
             (known, other) -> known.isAfter(other) ? known : other);
     return verified;
-  }
-
-  private static boolean hasProven(Optional<WorkResult> result) {
-    return switch (result.orElse(null)) {
-      case WorkResult.Verified _, WorkResult.Drilled _ -> true;
-      case WorkResult.SourceVerified its -> its.proven();
-      case null, default -> false;
-    };
   }
 
   /** Time of the newest state that the archive can restore. */

@@ -6,6 +6,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -51,23 +52,34 @@ public record Evidence(
     <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected);
   }
 
-  /** Asks the storage about the file or device at the path of the data, if that matters. */
-  public Evidence complete(Question question) {
+  /** The questions that {@link #complete} asks the storage; none if the volume is fine there. */
+  public List<Command> questions() {
     String storage = record.storage();
     if (!answers(storage) || at(storage).filter(facts -> facts.troubles().isEmpty()).isPresent())
-      return this;
+      return List.of();
+    return List.of(examineDevice(), findOwnPlace());
+  }
+
+  /** Asks the storage about the file or device at the path of the data, if that matters. */
+  public Evidence complete(Question question) {
+    if (questions().isEmpty()) return this;
     return new Evidence(
         catalog,
         itsRecord,
         record,
         heard,
         last,
-        question.ask(
-            storage,
-            new Command.ExamineDevice(record.device(), Optional.empty()),
-            Reply.DeviceFound.class),
-        question.ask(storage, new Command.FindOwnPlace(record.volume()), Reply.OwnPlace.class),
+        question.ask(record.storage(), examineDevice(), Reply.DeviceFound.class),
+        question.ask(record.storage(), findOwnPlace(), Reply.OwnPlace.class),
         now);
+  }
+
+  private Command examineDevice() {
+    return new Command.ExamineDevice(record.device(), Optional.empty());
+  }
+
+  private Command findOwnPlace() {
+    return new Command.FindOwnPlace(record.volume());
   }
 
   public boolean answers(String server) {

@@ -40,7 +40,7 @@ public final class BackstayWorker implements AutoCloseable {
   private static final int CACHED_WORKFLOWS_MAX = 50;
 
   /** Watching an operation needs a slot and a virtual thread, nothing else. */
-  private static final int ACTIVITIES_MAX = 200;
+  private static final int ACTIVITIES_MAX = 1000;
 
   private static final int WORKFLOW_TASKS_MAX = 8;
   private static final int POLLERS = 2;

@@ -9,13 +9,13 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.Lateness;
 import io.backstay.wire.Command;
+import io.backstay.wire.Command.ListOperations.Which;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /** The schedules of a group in the catalog, which has the valid version (rule S1). */
 public record CatalogSchedules(Servers servers) {
@@ -61,7 +61,7 @@ public record CatalogSchedules(Servers servers) {
     if (Lateness.needsVerifications(schedules))
       for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE))
         try {
-          if (servers.call(archive.name(), new Command.ListOperations(Optional.empty()))
+          if (servers.call(archive.name(), new Command.ListOperations(Which.LAST_PROOFS))
               instanceof Reply.Operations its) reports.addAll(its.reports());
         } catch (UnreachableException e) {
           // The archive does not answer, so its verifications are not known.

@@ -53,6 +53,7 @@ final class Registration {
         new PointCalls(calls, time),
         new Comparisons(calls, time),
         new DqliteRecoveries(calls, time),
-        new Planner(calls, searchable, time));
+        new Planner(calls, searchable, time),
+        new Rounds(time));
   }
 }

@@ -82,6 +82,11 @@ final class RunRows {
     return row(info, run.open() ? flags(run.described()) : Set.of());
   }
 
+  /** The open runs, newest first. Temporal updates this list with a short delay. */
+  List<WorkflowExecutionInfo> open() {
+    return infos(Runs.Which.OPEN, SEARCHED_MAX);
+  }
+
   /** All runs that do not continue by themselves. */
   List<StuckRun> stuck() {
     List<StuckRun> stuck = new ArrayList<>();

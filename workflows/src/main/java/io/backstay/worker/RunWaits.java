@@ -27,7 +27,7 @@ final class RunWaits {
 
   private final WorkflowServiceStubs temporal;
   private final String namespace;
-  private final DataConverter converter = RunPayloads.converter();
+  private static final DataConverter CONVERTER = RunPayloads.converter();
 
   RunWaits(WorkflowServiceStubs temporal, String namespace) {
     this.temporal = temporal;
@@ -46,23 +46,34 @@ final class RunWaits {
             new RunDescription.Waiting(
                 pending.getActivityType().getName(),
                 pending.getAttempt(),
-                failingSince(pending)
+                progress(pending)
+                    .map(OperationProgress::failingSince)
                     .or(() -> Optional.ofNullable(scheduled.get(pending.getActivityId())))
                     .orElseGet(() -> RunRows.instant(pending.getLastStartedTime())),
                 message(pending.getLastFailure())))
         .toList();
   }
 
+  /**
+   * Whether the activity makes no progress now. Temporal keeps its last failure even after a later
+   * attempt has resumed the work, so a heartbeat takes precedence.
+   */
+  static boolean isWaiting(PendingActivityInfo pending) {
+    return progress(pending)
+        .map(its -> its.failingSince() != null || its.waiting() != null)
+        .orElseGet(pending::hasLastFailure);
+  }
+
   /** The watcher's state from the last heartbeat. */
-  private Optional<Instant> failingSince(PendingActivityInfo pending) {
+  private static Optional<OperationProgress> progress(PendingActivityInfo pending) {
     if (pending.getHeartbeatDetails().getPayloadsCount() == 0) return Optional.empty();
     try {
       OperationProgress progress =
-          converter.fromPayload(
+          CONVERTER.fromPayload(
               pending.getHeartbeatDetails().getPayloads(0),
               OperationProgress.class,
               OperationProgress.class);
-      return Optional.ofNullable(progress).map(OperationProgress::failingSince);
+      return Optional.ofNullable(progress);
     } catch (DataConverterException e) {
       return Optional.empty(); // The details belong to another kind of activity.
     }

@@ -3,6 +3,7 @@ package io.backstay.worker;
 import com.google.protobuf.Duration;
 import com.google.protobuf.util.Durations;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.RoundId;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.RunPayloads;
@@ -22,8 +23,9 @@ import io.temporal.api.workflow.v1.NewWorkflowExecutionInfo;
 import java.io.IOException;
 
 /**
- * Converts a schedule from its record in the catalog to Temporal's form, and compares both. A run
- * is not started while the previous one continues (rule S2).
+ * Converts a schedule from its record in the catalog to Temporal's form, and compares both. A round
+ * starts even if the previous one is still open, and skips the volumes that are busy (rules S2,
+ * G7).
  */
 final class ScheduleForm {
   /**
@@ -52,14 +54,16 @@ final class ScheduleForm {
   }
 
   static Schedule of(ScheduleRecord record) {
-    var input = new ForEachVolume.Input(record.volumes(), record.run(), record.with());
+    var input =
+        new ForEachVolume.Input(
+            record.volumes(), record.run(), record.with(), record.atOnce().orElse(null));
     return Schedule.newBuilder()
         .setSpec(RunTimes.spec(record.when(), record.since()))
         .setAction(
             ScheduleAction.newBuilder()
                 .setStartWorkflow(
                     NewWorkflowExecutionInfo.newBuilder()
-                        .setWorkflowId("schedule/" + record.name())
+                        .setWorkflowId(RoundId.prefix(record.name()))
                         .setWorkflowType(WorkflowType.newBuilder().setName(input.workflowType()))
                         .setTaskQueue(TaskQueue.newBuilder().setName(Runs.TASK_QUEUE))
                         .setInput(Payloads.newBuilder().addPayloads(payload(input)))
@@ -70,7 +74,7 @@ final class ScheduleForm {
                                 .setDetails(payload("Started by the schedule " + record.name())))))
         .setPolicies(
             SchedulePolicies.newBuilder()
-                .setOverlapPolicy(ScheduleOverlapPolicy.SCHEDULE_OVERLAP_POLICY_SKIP)
+                .setOverlapPolicy(ScheduleOverlapPolicy.SCHEDULE_OVERLAP_POLICY_ALLOW_ALL)
                 .setCatchupWindow(
                     Durations.fromMillis(RunTimes.madeUpFor(record.when()).toMillis())))
         .setState(

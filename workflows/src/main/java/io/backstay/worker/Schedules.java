@@ -116,7 +116,7 @@ public final class Schedules {
     return temporal.find(name).map(TemporalSchedules::found);
   }
 
-  /** Starts a run now, unless one is in progress. */
+  /** Starts a round now. */
   public void trigger(String name) throws RefusedException, UnreachableException {
     temporal.trigger(name);
   }

@@ -208,7 +208,7 @@ public final class TemporalSchedules {
     return new RunKey(run.getWorkflowId(), run.getRunId());
   }
 
-  /** Starts a run now, unless one is in progress. */
+  /** Starts a round now. */
   void trigger(String name) throws RefusedException, UnreachableException {
     patch(
         "trigger",

@@ -5,6 +5,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.ForEachPlan.Each;
+import io.backstay.policy.Turns;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.CanceledFailure;
 import io.temporal.failure.TemporalFailure;
@@ -15,8 +16,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
@@ -27,8 +30,10 @@ import java.util.function.Predicate;
  * @param <R> result of one child
  */
 final class ChildRuns<R> {
-  /** Number of volumes at a time: each keeps a disk and a network busy. */
-  private static final int AT_ONCE = 4;
+  /** With more failures than this, the reasons might not fit into the result. */
+  private static final int REASONS_MAX = 100;
+
+  private static final int REASON_BYTES_MAX = 4000;
 
   private final RunNotes notes;
   private final Class<R> result;
@@ -37,6 +42,7 @@ final class ChildRuns<R> {
   private final List<String> done = new ArrayList<>();
   private final List<String> nothingToDo = new ArrayList<>();
   private final Map<String, String> failed = new TreeMap<>();
+  private final Set<String> busy = new HashSet<>();
   private int over;
 
   ChildRuns(RunNotes notes, Class<R> result, Predicate<R> didSomething) {
@@ -64,42 +70,58 @@ final class ChildRuns<R> {
     return failed;
   }
 
-  /**
-   * Returns when all children have ended. Another call, with some of the same volumes, repeats
-   * their runs.
-   */
-  void run(ForEachPlan plan) {
-    over = 0;
-    plan.runs().stream().map(Each::volume).forEach(this::forget);
-    notes.at("running " + plan.words());
-    plan.missing().forEach(name -> failed.put(name, "there is no volume of this name"));
-    Deque<Each> left = new ArrayDeque<>(plan.runs());
-    List<Promise<Void>> lanes = new ArrayList<>();
-    for (int i = 0; i < AT_ONCE; i++) lanes.add(Async.procedure(() -> runAll(plan, left)));
-    Promise.allOf(lanes).get();
+  /** Whether the volume failed only because a run with the same id was already open. */
+  boolean wasBusy(String volume) {
+    return busy.contains(volume);
   }
 
-  private void forget(String volume) {
-    results.remove(volume);
-    done.remove(volume);
-    nothingToDo.remove(volume);
+  void fail(String volume, String reason) {
+    failed.put(
+        volume,
+        failed.size() < REASONS_MAX ? Summary.cut(reason, REASON_BYTES_MAX) : "see its run");
+  }
+
+  /** Runs the children of a plan, a few at a time. Returns when all have ended. */
+  void run(ForEachPlan plan) {
+    notes.at("running " + plan.words());
+    Deque<Each> left = new ArrayDeque<>(plan.runs());
+    List<Promise<Void>> lanes = new ArrayList<>();
+    for (int i = 0; i < Turns.AT_ONCE_DEFAULT; i++)
+      lanes.add(Async.procedure(() -> runAll(plan, left)));
+    Promise.allOf(lanes).get();
   }
 
   private void runAll(ForEachPlan plan, Deque<Each> left) {
     while (!left.isEmpty()) {
       Each each = left.poll();
-      try {
-        String type = each.other() == null ? plan.run() : each.other();
-        R its = ChildRun.run(type, each.workflowId(), each.summary(), each.input(), result);
-        results.put(each.volume(), its);
-        (didSomething.test(its) ? done : nothingToDo).add(each.volume());
-      } catch (TemporalFailure e) {
-        if (e instanceof CanceledFailure && isCancelled()) throw e;
-        settle(each.volume(), e);
-      }
-      notes.did(each.volume());
+      runOne(plan, each, each.input());
       notes.at("running %s; over: %d of %d".formatted(plan.words(), ++over, plan.runs().size()));
     }
+  }
+
+  /** Returns when the child has ended. Its outcome replaces an earlier one of the same volume. */
+  void runOne(ForEachPlan plan, Each each, Map<String, Object> input) {
+    String volume = each.volume();
+    if (results.remove(volume) != null) done.remove(volume);
+    try {
+      String type = each.other() == null ? plan.run() : each.other();
+      R its = ChildRun.run(type, each.workflowId(), each.summary(), input, result);
+      results.put(volume, its);
+      (didSomething.test(its) ? done : nothingToDo).add(volume);
+    } catch (TemporalFailure e) {
+      if (e instanceof CanceledFailure && isCancelled()) throw e;
+      settle(volume, e);
+    }
+    notes.did(volume);
+  }
+
+  /**
+   * Waits for all, even if one fails. Otherwise a cancelled parent would end first, and Temporal
+   * would terminate children that are still stopping their operations.
+   */
+  static void awaitAll(List<Promise<Void>> children) {
+    for (Promise<Void> child : children) child.getFailure();
+    for (Promise<Void> child : children) child.get();
   }
 
   private static boolean isCancelled() {
@@ -112,7 +134,9 @@ final class ChildRuns<R> {
         RefusalFailure.isOf(cause, RefusalCode.LOG_UNBROKEN)
             || RefusalFailure.isOf(cause, RefusalCode.ALREADY_EXISTS);
     if (isDone) nothingToDo.add(volume);
-    else failed.put(volume, reason(cause));
+    else fail(volume, reason(cause));
+    if (RefusalFailure.isOf(cause, RefusalCode.ALREADY_RUNNING)
+        && RefusalFailure.holder((ApplicationFailure) cause).isEmpty()) busy.add(volume);
   }
 
   /** The parts "found" and "next" of a failure. The part "attempted" is known here. */

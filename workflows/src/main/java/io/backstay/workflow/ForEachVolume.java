@@ -1,15 +1,14 @@
 package io.backstay.workflow;
 
-import io.backstay.activity.RefusalFailure;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.policy.ForEachPlan;
+import io.temporal.workflow.QueryMethod;
+import io.temporal.workflow.SignalMethod;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
-import java.time.Instant;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,7 +18,7 @@ import java.util.stream.Collectors;
 
 /**
  * Starts the same run for each of several volumes, a few at a time. Schedules use it. If the run of
- * a volume fails, the others continue.
+ * a volume fails or waits, the others continue (rule G7).
  */
 @WorkflowInterface
 public interface ForEachVolume extends Run {
@@ -27,8 +26,14 @@ public interface ForEachVolume extends Run {
    * @param volumes names, separated by commas; {@code *} stands for any characters
    * @param run workflow type, such as {@code Replicate}
    * @param with further fields of its input, the same for all volumes; null for none
+   * @param atOnce number of volumes that each server works on at the same time; null for 4
+   * @param rest set only by a run that this one continues: the volumes that it did not reach
    */
-  record Input(String volumes, String run, Map<String, Object> with) implements RunInput {
+  record Input(
+      String volumes, String run, Map<String, Object> with, Integer atOnce, List<String> rest)
+      implements RunInput {
+    public static final int AT_ONCE_MAX = 64;
+
     /** Runs that may start without a person: none of them needs an operator's grant. */
     public static final Set<String> RUNS =
         Set.of(
@@ -62,6 +67,18 @@ public interface ForEachVolume extends Run {
       with = with == null ? Map.of() : withoutNulls(with);
       if (with.containsKey("volume"))
         throw new IllegalArgumentException("do not give a volume in 'with': use 'volumes'");
+      if (atOnce != null && (atOnce < 1 || atOnce > AT_ONCE_MAX))
+        throw new IllegalArgumentException(
+            "from 1 to %d volumes can run at once, not %d".formatted(AT_ONCE_MAX, atOnce));
+      rest = rest == null ? null : List.copyOf(rest);
+    }
+
+    public Input(String volumes, String run, Map<String, Object> with, Integer atOnce) {
+      this(volumes, run, with, atOnce, null);
+    }
+
+    public Input(String volumes, String run, Map<String, Object> with) {
+      this(volumes, run, with, null);
     }
 
     /** Removes null values, which mean the default, as in the input of a single run. */
@@ -108,52 +125,28 @@ public interface ForEachVolume extends Run {
 
   /**
    * @param nothingToDo volumes for which there was nothing to do
+   * @param skipped volumes that a schedule left to their earlier run or to its next round
+   * @param failed the reasons by volume; only a run that continues another one returns any
    */
-  record Result(String run, List<String> done, List<String> nothingToDo) {}
+  record Result(
+      String run,
+      List<String> done,
+      List<String> nothingToDo,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> skipped,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> failed) {
+    public Result {
+      skipped = skipped == null ? List.of() : skipped;
+      failed = failed == null ? Map.of() : failed;
+    }
+  }
 
   /** Fails if the run of any volume fails. The failure lists these volumes with the reasons. */
   @WorkflowMethod(name = "ForEachVolume")
   Result run(Input input);
 
-  /** Starts one child workflow per volume: see {@link ChildRuns}. */
-  final class Workflow extends StepwiseRun implements ForEachVolume {
-    /** A machine that stops again during each backup is not waited for. */
-    private static final int REPEATS_MAX = 3;
+  @QueryMethod(name = "queued", description = "the volumes whose runs have not started yet")
+  List<String> queued();
 
-    private static final String BEHIND =
-        "the virtual machine was stopped or started during the backup, so the points of its disks"
-            + " are of different moments. Next: repeat the backup";
-
-    public Workflow() {
-      super(OperationKind.FOR_EACH_VOLUME);
-    }
-
-    @Override
-    public Result run(Input input) {
-      steps.begin(input);
-      ForEachPlan plan = steps.plan(choices -> choices.forEachVolume(input));
-      ChildRuns<Object> runs = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
-      runs.run(plan);
-      ForEachPlan behind = plan.behind(times(runs));
-      for (int i = 0; i < REPEATS_MAX && !behind.runs().isEmpty(); i++) {
-        runs.run(behind);
-        behind = plan.behind(times(runs));
-      }
-      behind.runs().forEach(each -> runs.failed().put(each.volume(), BEHIND));
-      if (!runs.failed().isEmpty()) throw RefusalFailure.of(plan.refusal(runs.failed()));
-      steps.notes().over();
-      return new Result(input.run(), runs.done(), runs.nothingToDo());
-    }
-
-    /** Of the points that backups made, by volume. */
-    private static Map<String, Instant> times(ChildRuns<Object> runs) {
-      Map<String, Instant> times = new HashMap<>();
-      runs.results()
-          .forEach((volume, result) -> {
-            if (result instanceof Map<?, ?> fields && fields.get("time") instanceof String time)
-              times.put(volume, Instant.parse(time));
-          });
-      return times;
-    }
-  }
+  @SignalMethod(name = "handOver", description = "from the next round: start no more runs")
+  void handOver();
 }

@@ -377,6 +377,11 @@ final class RunSteps {
     return result;
   }
 
+  /** Asks Temporal about other runs (rule G7). */
+  <R> R rounds(String summary, Function<RoundActivities, R> question) {
+    return result(() -> question.apply(stub(RoundActivities.class, SHORT, summary)));
+  }
+
   ReservationActivities reservations(String summary) {
     return stub(ReservationActivities.class, SHORT, summary);
   }

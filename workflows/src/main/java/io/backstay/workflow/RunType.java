@@ -21,7 +21,7 @@ public record RunType(Class<? extends RunInput> input, Class<? extends Run> work
           new RunType(DeletePoint.Input.class, DeletePoint.Workflow.class),
           new RunType(Drain.Input.class, Drain.Workflow.class),
           new RunType(DrainVolume.Input.class, DrainVolume.Workflow.class),
-          new RunType(ForEachVolume.Input.class, ForEachVolume.Workflow.class),
+          new RunType(ForEachVolume.Input.class, ForEachVolumeWorkflow.class),
           new RunType(FullBackup.Input.class, FullBackup.Workflow.class),
           new RunType(HashBackup.Input.class, HashBackup.Workflow.class),
           new RunType(Heal.Input.class, Heal.Workflow.class),

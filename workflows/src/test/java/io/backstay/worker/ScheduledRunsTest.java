@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.backstay.model.DailyWindow;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.VolumeKind;
 import io.backstay.twin.Slow;
 import io.temporal.client.schedules.ScheduleActionResult;
 import io.temporal.client.schedules.ScheduleClient;
@@ -99,12 +101,25 @@ class ScheduledRunsTest {
     assertThat(next("noon")).isEqualTo(times("11:40", "12:00", "12:20"));
   }
 
-  /** There is no worker, so it never ends. */
+  /** Rule G7. The first round never ends, because it waits for s1. */
   @Test
-  void noRunBeginsWhileOneIsGoingOn() throws Exception {
-    schedule("often", new When.Every(Duration.ofSeconds(1)));
-    group.until(() -> told("often").getNumActionsSkippedOverlap() > 1);
-    assertThat(told("often").getNumActions()).isOne();
+  void aVolumeThatWaitsDoesNotStopItsSchedule() throws Exception {
+    group.servers.protect(
+        new ProtectionRecord(
+            1, "away", VolumeKind.PLAIN, 1 << 20, "/dev/x", "s1", List.of("a0"), "a0"));
+    group.servers.stop("s1");
+    group.startWorker();
+    group.until(() -> group.worker().trouble().isEmpty());
+    When often = new When.Every(Duration.ofSeconds(2));
+    new CatalogSchedules(group.servers)
+        .write(
+            new ScheduleRecord(
+                "often", 0, "*", "FullBackup", Map.of(), often, false, Instant.EPOCH));
+    group.runs.schedules(group.servers).reconcile();
+
+    group.until(() -> group.servers.points("vol0").size() >= 2 + 3);
+
+    assertThat(group.runs.under("full-backup/away", 10)).hasSize(1);
   }
 
   /** The answer also has its outcome, and the time of the next run. */
@@ -133,7 +148,6 @@ class ScheduledRunsTest {
   private boolean isBetweenRuns() {
     ScheduleInfo told = told("often");
     return told.getNumActions() > 0
-        && told.getRunningActions().isEmpty()
         && told.getNextActionTimes().getFirst().isAfter(Instant.now().plusSeconds(1));
   }
 

@@ -1,0 +1,80 @@
+package io.backstay.wire;
+
+import io.backstay.model.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.Arrays;
+
+/**
+ * Requests and answers that grow with the number of volumes, such as the catalog's records (rule
+ * G9). One that does not fit into a frame is sent as a sequence of {@link Message.Part}s.
+ */
+public final class LongMessages {
+  /** A catalog with {@link CatalogView#VOLUMES_MAX} volumes needs less than half of this. */
+  public static final int BYTES_MAX = 16 << 20;
+
+  private static final int PART_BYTES = FrameCodec.HEAD_BYTES_MAX / 2;
+
+  private LongMessages() {}
+
+  /** Whether the answer to this command may be a long message. */
+  public static boolean mayAnswer(Command command) {
+    return switch (command) {
+      case Command.ListVolumes list -> list.volume().isEmpty();
+      case Command.ReadCatalog _,
+          Command.ReadCopy _,
+          Command.ListOperations _,
+          Command.AskAboutPaths _ ->
+          true;
+      default -> false;
+    };
+  }
+
+  /**
+   * @throws IllegalArgumentException if the message exceeds {@link #BYTES_MAX}; nothing was sent
+   */
+  public static void send(Channel channel, Message message)
+      throws IOException, InterruptedException {
+    try {
+      channel.send(Frame.of(message));
+    } catch (FrameCodec.HeadTooLargeException e) {
+      sendParts(channel, Cbor.write(message));
+    }
+  }
+
+  private static void sendParts(Channel channel, byte[] whole)
+      throws IOException, InterruptedException {
+    if (whole.length > BYTES_MAX)
+      throw new IllegalArgumentException(
+          "a message has %d bytes, the limit is %d".formatted(whole.length, BYTES_MAX));
+    for (int from = 0; from < whole.length; from += PART_BYTES) {
+      int to = Math.min(whole.length, from + PART_BYTES);
+      Bytes part = Bytes.of(Arrays.copyOfRange(whole, from, to));
+      channel.send(Frame.of(new Message.Part(part, to == whole.length)));
+    }
+  }
+
+  /**
+   * Receives the remaining parts and returns the whole message. This takes a lot of memory, so call
+   * it only if this peer has a reason to send a long message (rule U9).
+   */
+  public static Message join(Channel channel, Message.Part first)
+      throws IOException, InterruptedException {
+    ByteArrayOutputStream whole = new ByteArrayOutputStream();
+    for (Message.Part part = first; ; part = next(channel)) {
+      if (part.bytes().size() > BYTES_MAX - whole.size())
+        throw new MalformedFrameException("a message exceeds %d bytes".formatted(BYTES_MAX));
+      whole.writeBytes(part.bytes().toArray());
+      if (part.last()) return Cbor.read(whole.toByteArray(), Message.class);
+    }
+  }
+
+  private static Message.Part next(Channel channel) throws IOException, InterruptedException {
+    Frame frame = channel.receive();
+    frame.payload().close();
+    if (frame.message() instanceof Message.Part part) return part;
+    throw new MalformedFrameException(
+        "a %s arrived in the middle of another message"
+            .formatted(frame.message().getClass().getSimpleName()));
+  }
+}

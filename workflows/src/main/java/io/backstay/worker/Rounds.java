@@ -1,0 +1,114 @@
+package io.backstay.worker;
+
+import io.backstay.policy.RoundId;
+import io.backstay.policy.Turns;
+import io.backstay.seam.Time;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.RoundActivities;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.temporal.activity.Activity;
+import io.temporal.api.workflow.v1.WorkflowExecutionInfo;
+import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionRequest;
+import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionResponse;
+import io.temporal.client.WorkflowClient;
+import io.temporal.client.WorkflowException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Implements {@link RoundActivities} with requests to Temporal. */
+final class Rounds implements RoundActivities {
+  private static final Logger LOG = LoggerFactory.getLogger(Rounds.class);
+
+  /** Each round takes over from the one before, so older ones only wait for their last runs. */
+  private static final int EARLIER_MAX = 3;
+
+  private final Time time;
+
+  Rounds(Time time) {
+    this.time = time;
+  }
+
+  @Override
+  public Takeover takeOver(long startedMillis) {
+    String own = Activity.getExecutionContext().getInfo().getWorkflowId();
+    Optional<String> schedule = new RoundId(own).schedule();
+    List<String> earlier = new ArrayList<>();
+    for (WorkflowExecutionInfo run : open()) {
+      RoundId other = new RoundId(run.getExecution().getWorkflowId());
+      if (other.id().equals(own) || !other.schedule().equals(schedule)) continue;
+      Instant started = RunRows.instant(run.getStartTime());
+      if (!other.isPart() && started.toEpochMilli() > startedMillis)
+        return new Takeover(true, List.of());
+      earlier.add(other.id());
+    }
+    return new Takeover(
+        false,
+        earlier.stream()
+            .limit(EARLIER_MAX)
+            .flatMap(id -> takeQueue(id).stream())
+            .distinct()
+            .toList());
+  }
+
+  private static List<String> takeQueue(String id) {
+    ForEachVolume round = client().newWorkflowStub(ForEachVolume.class, id);
+    try {
+      List<String> queued = round.queued();
+      // A round may wait for its last run for weeks, and each signal would add to its history.
+      if (!queued.isEmpty()) round.handOver();
+      return queued;
+    } catch (WorkflowException e) {
+      // At worst, both rounds start a run for the same volume, one after the other.
+      LOG.info("could not take over from {}: {}", id, e.getMessage());
+      return List.of();
+    }
+  }
+
+  @Override
+  public Map<String, Turns.State> openRuns(List<String> types) {
+    Map<String, Turns.State> runs = new TreeMap<>();
+    for (WorkflowExecutionInfo run : open())
+      if (types.contains(run.getType().getName()))
+        state(run).ifPresent(state -> runs.put(run.getExecution().getWorkflowId(), state));
+    return runs;
+  }
+
+  /** Empty if the run has ended since it was listed. */
+  private static Optional<Turns.State> state(WorkflowExecutionInfo run) {
+    DescribeWorkflowExecutionResponse described;
+    try {
+      described =
+          client()
+              .getWorkflowServiceStubs()
+              .blockingStub()
+              .describeWorkflowExecution(
+                  DescribeWorkflowExecutionRequest.newBuilder()
+                      .setNamespace(client().getOptions().getNamespace())
+                      .setExecution(run.getExecution())
+                      .build());
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.NOT_FOUND) return Optional.empty();
+      throw e;
+    }
+    if (described.getWorkflowExecutionInfo().hasCloseTime()) return Optional.empty();
+    boolean waits = described.getPendingActivitiesList().stream().anyMatch(RunWaits::isWaiting);
+    return Optional.of(waits ? Turns.State.WAITING : Turns.State.WORKING);
+  }
+
+  private List<WorkflowExecutionInfo> open() {
+    return new RunRows(
+            client().getWorkflowServiceStubs(), client().getOptions().getNamespace(), time)
+        .open();
+  }
+
+  private static WorkflowClient client() {
+    return Activity.getExecutionContext().getWorkflowClient();
+  }
+}

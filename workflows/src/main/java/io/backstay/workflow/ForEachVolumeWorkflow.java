@@ -1,0 +1,219 @@
+package io.backstay.workflow;
+
+import io.backstay.activity.RefusalFailure;
+import io.backstay.model.OperationKind;
+import io.backstay.policy.ForEachPlan;
+import io.backstay.policy.ForEachPlan.Each;
+import io.backstay.policy.RoundId;
+import io.backstay.policy.Turns;
+import io.backstay.policy.Turns.Turn;
+import io.temporal.failure.CanceledFailure;
+import io.temporal.failure.TemporalFailure;
+import io.temporal.workflow.Async;
+import io.temporal.workflow.CancellationScope;
+import io.temporal.workflow.Promise;
+import io.temporal.workflow.Workflow;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * Starts one child workflow per volume, when {@link Turns} permits it (rule G7).
+ *
+ * <p><b>Rounds overlap.</b> A schedule starts a round whenever one is due. The new round takes over
+ * the queue of the previous one and puts those volumes first, so that every volume gets its turn
+ * even if a round takes longer than the interval. It skips volumes whose earlier run is still open.
+ * The previous round ends with the last run that it started.
+ *
+ * <p><b>The history is bounded.</b> After {@link #STEPS_MAX} steps, a child of the same type
+ * continues with the rest of the queue (rule G9). Temporal's continue-as-new would lose the results
+ * of the runs that are still open.
+ */
+public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachVolume {
+  /** Each child and each look at the open runs is a step, and adds about ten events. */
+  private static final int STEPS_MAX = 250;
+
+  private static final Duration LOOK_SOONEST = Duration.ofSeconds(3);
+  private static final Duration LOOK_LATEST = Duration.ofSeconds(30);
+
+  /** A machine that stops again during each backup is not waited for. */
+  private static final int REPEATS_MAX = 3;
+
+  private static final String BEHIND =
+      "the virtual machine was stopped or started during the backup, so the points of its disks"
+          + " are of different moments. Next: repeat the backup";
+
+  private final ChildRuns<Object> runs = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
+  private final List<Promise<Void>> children = new ArrayList<>();
+  private final List<String> skipped = new ArrayList<>();
+  private Input input;
+  private RoundId id;
+  private ForEachPlan plan;
+  private Turns turns;
+  private int stepsTaken;
+  private int turnsEnded;
+  private boolean handedOver;
+  private boolean continued;
+
+  public ForEachVolumeWorkflow() {
+    super(OperationKind.FOR_EACH_VOLUME);
+  }
+
+  @Override
+  public Result run(Input given) {
+    input = steps.begin(given);
+    id = new RoundId(Workflow.getInfo().getWorkflowId());
+    plan = steps.plan(choices -> choices.forEachVolume(input));
+    turns = new Turns(plan, Objects.requireNonNullElse(input.atOnce(), Turns.AT_ONCE_DEFAULT));
+    fillQueue();
+    try {
+      startAll();
+    } finally {
+      ChildRuns.awaitAll(children);
+    }
+    if (input.rest() == null && !runs.failed().isEmpty())
+      throw RefusalFailure.of(plan.refusal(runs.failed()));
+    steps.notes().over();
+    return new Result(input.run(), runs.done(), runs.nothingToDo(), skipped, runs.failed());
+  }
+
+  private void fillQueue() {
+    if (input.rest() != null) {
+      turns.enqueue(input.rest());
+      look();
+      return;
+    }
+    plan.missing().forEach(name -> runs.fail(name, "there is no volume of this name"));
+    if (id.schedule().isPresent()) {
+      long started = Workflow.getInfo().getRunStartedTimestampMillis();
+      var takeover = steps.rounds("take over from the last round", all -> all.takeOver(started));
+      handedOver |= takeover.superseded();
+      turns.enqueue(takeover.first());
+      if (!handedOver) look();
+    }
+    turns.enqueue(plan.runs().stream().map(Each::volume).toList());
+  }
+
+  /** Returns when the queue is empty. Looks at the open runs from time to time until then. */
+  private void startAll() {
+    Duration pause = LOOK_SOONEST;
+    Optional<Promise<Void>> timer = Optional.empty();
+    while (startNext()) {
+      Promise<Void> due = timer.isPresent() ? timer.get() : Workflow.newTimer(pause);
+      int ended = turnsEnded;
+      Workflow.await(() -> handedOver || turnsEnded > ended || due.isCompleted());
+      if (CancellationScope.current().isCancelRequested()) throw new CanceledFailure("cancelled");
+      timer = due.isCompleted() ? Optional.empty() : Optional.of(due);
+      if (due.isCompleted()) pause = look() ? LOOK_SOONEST : longer(pause);
+    }
+  }
+
+  private static Duration longer(Duration pause) {
+    Duration twice = pause.multipliedBy(2);
+    return twice.compareTo(LOOK_LATEST) < 0 ? twice : LOOK_LATEST;
+  }
+
+  /** Starts what may start now. Returns whether volumes are left in the queue. */
+  private boolean startNext() {
+    if (handedOver) skipped.addAll(turns.dropAll());
+    if (id.schedule().isPresent()) skipped.addAll(turns.dropBusy());
+    if (stepsTaken >= STEPS_MAX && turns.hasQueue())
+      children.add(Async.procedure(this::continueWith, turns.dropAll()));
+    for (Turn turn : turns.start()) {
+      stepsTaken += turn.runs().size();
+      children.add(Async.procedure(this::runTurn, turn));
+    }
+    showProgress();
+    return turns.hasQueue();
+  }
+
+  /** Finds out which runs are open, and which of them are waiting. True if that has changed. */
+  private boolean look() {
+    stepsTaken++;
+    List<String> types =
+        Stream.concat(Stream.of(plan.run()), plan.runs().stream().map(Each::other))
+            .filter(Objects::nonNull)
+            .distinct()
+            .toList();
+    return turns.saw(steps.rounds("find open runs", all -> all.openRuns(types)));
+  }
+
+  private void runTurn(Turn turn) {
+    List<Each> next = turn.runs();
+    for (int i = 0; i <= REPEATS_MAX && !next.isEmpty(); i++) {
+      ChildRuns.awaitAll(next.stream().map(each -> Async.procedure(this::runOne, each)).toList());
+      next = turn.behind(times(turn));
+    }
+    next.forEach(each -> runs.fail(each.volume(), BEHIND));
+    turns.ended(turn);
+    turnsEnded++;
+    showProgress();
+  }
+
+  private void runOne(Each each) {
+    Map<String, Object> fields = new TreeMap<>(input.with());
+    fields.put("volume", each.volume());
+    runs.runOne(plan, each, fields);
+    // The earlier run began after the last look at the open runs.
+    if (id.schedule().isPresent() && runs.wasBusy(each.volume())) {
+      runs.failed().remove(each.volume());
+      skipped.add(each.volume());
+    }
+  }
+
+  /** The times of the points that the backups made, by volume. */
+  private Map<String, Instant> times(Turn turn) {
+    Map<String, Instant> times = new HashMap<>();
+    for (String volume : turn.volumes())
+      if (runs.results().get(volume) instanceof Map<?, ?> fields
+          && fields.get("time") instanceof String time) times.put(volume, Instant.parse(time));
+    return times;
+  }
+
+  private void continueWith(List<String> rest) {
+    Input next = new Input(input.volumes(), input.run(), input.with(), input.atOnce(), rest);
+    continued = true;
+    showProgress();
+    try {
+      Result its =
+          ChildRun.run(next.workflowType(), id.nextPart(), next.summary(), next, Result.class);
+      runs.done().addAll(its.done());
+      runs.nothingToDo().addAll(its.nothingToDo());
+      skipped.addAll(its.skipped());
+      its.failed().forEach(runs::fail);
+    } catch (TemporalFailure e) {
+      if (CancellationScope.current().isCancelRequested()) throw e;
+      rest.forEach(volume -> runs.fail(volume, id.nextPart() + ": " + ChildRuns.reason(e)));
+    }
+  }
+
+  private void showProgress() {
+    String step = "running " + plan.words();
+    if (continued) {
+      steps.notes().at(step, id.nextPart());
+      return;
+    }
+    int all = plan.runs().size();
+    int before = input.rest() == null ? 0 : all - input.rest().size();
+    int over = runs.done().size() + runs.nothingToDo().size() + runs.failed().size();
+    steps.notes().at("%s; over: %d of %d".formatted(step, before + over + skipped.size(), all));
+  }
+
+  @Override
+  public List<String> queued() {
+    return turns == null ? List.of() : turns.queued();
+  }
+
+  @Override
+  public void handOver() {
+    // Anybody can send this signal, and only a schedule has a next round.
+    handedOver |= id != null && id.schedule().isPresent();
+  }
+}

@@ -1,0 +1,94 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.VolumeKind;
+import io.backstay.twin.Slow;
+import io.backstay.wire.Command;
+import io.backstay.wire.UnreachableException;
+import io.backstay.workflow.ForEachVolume;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * One volume never holds up the others (rule G7). The rounds have the ids that a schedule gives.
+ */
+@Slow
+class RoundsTest {
+  private final TestGroup group = TestGroup.start();
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private Started round(int minute, int atOnce) {
+    return group.startRaw(
+        "ForEachVolume",
+        "schedule/often-2026-11-21T08:%02d:00Z".formatted(minute),
+        "{\"volumes\":\"*\",\"run\":\"FullBackup\",\"atOnce\":%d}".formatted(atOnce));
+  }
+
+  private ForEachVolume.Result result(Started round) throws UnreachableException {
+    return ((Outcome.Completed) group.await(round)).as(ForEachVolume.Result.class);
+  }
+
+  private int points(String volume) {
+    return group.servers.points(volume).size();
+  }
+
+  @Test
+  void aDeadStorageCostsOnlyItsOwnVolumesTheirBackups() throws Exception {
+    group.servers.protect(
+        new ProtectionRecord(
+            1, "away", VolumeKind.PLAIN, 1 << 20, "/dev/x", "s1", List.of("a0"), "a0"));
+    group.servers.stop("s1");
+    Started first = round(0, 1);
+    group.until(() -> group.status(first).step().endsWith("over: 1 of 2"));
+
+    ForEachVolume.Result second = result(round(1, 1));
+
+    assertThat(second.done()).containsExactly("vol0");
+    assertThat(second.skipped()).containsExactly("away");
+    assertThat(points("vol0")).isEqualTo(2 + 2);
+    assertThat(group.runs.open("full-backup/away")).as("it keeps its run").isPresent();
+  }
+
+  @Test
+  void aWaitingRunLetsTheNextVolumeOfItsStorageStart() {
+    group.servers.protect("first", 0);
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.Start start && start.volume().equals("first"))
+            throw new UnreachableException("lost", null);
+        },
+        (_, _, _) -> {});
+
+    round(0, 1);
+
+    group.until(() -> points("vol0") == 3);
+    assertThat(points("first")).isZero();
+  }
+
+  @Test
+  void theNextRoundTakesOverTheQueueAndKeepsTheLimit() throws Exception {
+    group.servers.protect("vol1", 0);
+    group.servers.protect("vol2", 0);
+    group.servers.holdStill();
+    Started first = round(0, 1);
+    group.until(() -> group.servers.operations("s0").size() == 1);
+    Started second = round(1, 1);
+    group.until(() -> group.status(second).step().endsWith("over: 1 of 3"));
+    group.until(() -> group.status(first).step().endsWith("over: 2 of 3"));
+    assertThat(group.runs.open("full-backup/vol1")).isEmpty();
+
+    group.servers.goOn();
+
+    assertThat(result(first).done()).containsExactly("vol0");
+    assertThat(result(first).skipped()).containsExactly("vol1", "vol2");
+    assertThat(result(second).done()).containsExactly("vol1", "vol2");
+    assertThat(result(second).skipped()).containsExactly("vol0");
+  }
+}
