@@ -253,8 +253,7 @@ public final class OperationCalls implements OperationActivities {
   @Override
   public void cancel(Order order) {
     long begunNanos = time.nanos();
-    Reply reply =
-        calls.asked(order.server(), new Command.Cancel(order.operation(), order.volume()));
+    Reply reply = askToCancel(order);
     while (reply instanceof Reply.Operation found && found.report().running()) {
       sleep(pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
       reply = calls.asked(order.server(), new Command.Watch(order.operation(), order.volume()));
@@ -263,6 +262,30 @@ public final class OperationCalls implements OperationActivities {
         reply instanceof Reply.Operation
             || (reply instanceof Reply.Refused refused && isGone(refused.refusal().code()));
     if (!over) throw ServerCalls.unexpected(order, reply);
+  }
+
+  private Reply askToCancel(Order order) {
+    try {
+      return calls.asked(order.server(), new Command.Cancel(order.operation(), order.volume()));
+    } catch (ApplicationFailure unreachable) {
+      leaveCancel(order);
+      throw unreachable;
+    }
+  }
+
+  /**
+   * Tells the catalog, which the server asks before it resumes the operation (rule G6). If that
+   * fails too, the next attempt of this activity repeats it.
+   */
+  private void leaveCancel(Order order) {
+    String run = Activity.getExecutionContext().getInfo().getWorkflowRunId();
+    boolean timedOut = Thread.interrupted(); // by a server that hangs
+    try {
+      calls.askIfThere(
+          calls.catalogServer(), new Command.LeaveCancel(order.operation(), run), Reply.Done.class);
+    } finally {
+      if (timedOut) Thread.currentThread().interrupt();
+    }
   }
 
   /** The operation never started, or was ended by a newer epoch: there is nothing to stop. */

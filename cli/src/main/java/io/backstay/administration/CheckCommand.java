@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
           + " for each reason.",
       "",
       "Exit codes: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. CRITICAL means that a server does not"
-          + " answer, a disk is full, or the newest restorable point is missing or too old. All"
+          + " answer or keeps crashing, a disk is full, or the newest restorable point is missing or too old. All"
           + " other problems that 'backstay status' marks with ! are a WARNING."
     },
     exitCodeOnInvalidInput = CheckCommand.EXIT_UNKNOWN,

@@ -23,6 +23,7 @@ import java.util.Optional;
  * temporal-build/       the build that owns this file
  * logs/NAME.log         rotated by the server itself; NAME.out: what the process printed
  * logs/NAME/NAME.log    the same, of a server that runs as {@link ServerUser}
+ * logs/crashes/         recent crashes, see {@link CrashLog}
  * invitations/HOST.json hosts that may join the group, for an hour each
  * recovery-kit.key      see {@link io.backstay.kit.KitKey}
  * run/NAME.json         process ids; supervisor.lock, change.lock, confirmed.json
@@ -128,6 +129,11 @@ public record Layout(Path directory) {
   /** The output of a process to stdout and stderr. */
   public Path printed(String process) {
     return directory.resolve("logs").resolve(process + ".out");
+  }
+
+  /** The recent crashes of the processes on this host: see {@link CrashLog}. */
+  Path crashes() {
+    return directory.resolve("logs").resolve("crashes");
   }
 
   public Path processFile(String process) {

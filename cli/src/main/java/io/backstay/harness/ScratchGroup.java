@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.command.CommandRunner;
 import io.backstay.command.Shell;
 import io.backstay.diagnosis.Problem;
+import io.backstay.group.CrashLog;
 import io.backstay.group.Layout;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -122,12 +123,14 @@ public class ScratchGroup {
   }
 
   /**
-   * Sends SIGKILL, and returns when the process is dead. The supervisor starts the next one.
+   * Sends SIGKILL, and returns when the process is dead. The supervisor starts the next one. Such
+   * kills are intended, so they do not add up to a finding of repeated crashes.
    *
    * @return the dead process
    */
   public ProcessIdentity kill(String server) throws InterruptedException {
     ProcessIdentity process = process(server).orElseThrow();
+    new CrashLog(layout).forget(server);
     ProcessHandle.of(process.pid()).ifPresent(ProcessHandle::destroyForcibly);
     while (ProcessTable.ofThisMachine().alive(process)) time.sleep(LOOK_EVERY);
     return process;

@@ -8,6 +8,7 @@ import io.backstay.command.UsedDisks;
 import io.backstay.command.VolumeRecords;
 import io.backstay.group.GroupFile;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -20,8 +21,10 @@ import io.backstay.terminal.Table;
 import io.backstay.wire.Command.OpenExport;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
@@ -45,6 +48,11 @@ import picocli.CommandLine.Parameters;
       "  backstay export vol0 --close rehearsal"
     })
 public final class ExportCommand extends ShellCommand {
+  /** Longer than the supervisor waits before it restarts a server. */
+  private static final Duration CLOSE_WITHIN = Duration.ofSeconds(45);
+
+  private static final Duration TRY_EVERY = Duration.ofMillis(250);
+
   @Parameters(
       arity = "0..1",
       paramLabel = "NAME",
@@ -111,7 +119,7 @@ public final class ExportCommand extends ShellCommand {
       ProtectionRecord record = VolumeRecords.find(servers, volume);
       if (instead.list) return list(servers);
       if (opens) return open(servers, record, which);
-      return close(servers, new Confirmation(shell));
+      return closeWhenReachable(servers);
     }
   }
 
@@ -173,6 +181,29 @@ public final class ExportCommand extends ShellCommand {
           one.trouble().or(one::nbdUri).orElse(null));
     }
     return table.toString();
+  }
+
+  /** An archive that crashes because of the export answers only now and then (rule G6). */
+  private int closeWhenReachable(Servers servers)
+      throws RefusedException, IOException, InterruptedException {
+    long until = shell.time().nanos() + CLOSE_WITHIN.toNanos();
+    for (boolean isRetry = false; ; isRetry = true) {
+      try {
+        return close(servers, new Confirmation(shell));
+      } catch (UnreachableException e) {
+        if (shell.time().nanos() - until > 0) throw e;
+      } catch (RefusedException e) {
+        if (e.refusal().code() != RefusalCode.UNREACHABLE || shell.time().nanos() - until > 0)
+          throw e;
+      }
+      if (!isRetry)
+        shell
+            .output()
+            .say(
+                "backstay: an archive does not answer; trying again for up to %d s"
+                    .formatted(CLOSE_WITHIN.toSeconds()));
+      shell.time().sleep(TRY_EVERY);
+    }
   }
 
   private int close(Servers servers, Confirmation consent)

@@ -11,6 +11,7 @@ import io.backstay.device.LinuxSharedMemories;
 import io.backstay.failure.OwnFailures;
 import io.backstay.failure.SimulatedFailures;
 import io.backstay.group.CommandLog;
+import io.backstay.group.CrashLog;
 import io.backstay.group.Layout;
 import io.backstay.group.MachineFiles;
 import io.backstay.hook.Hooks;
@@ -83,6 +84,9 @@ public final class RoleProcess {
           ServerProcess.open(config, Version.software(), directory, this::network, time)) {
         process.stopOnSignal();
         Layout.ofServer(config.directory()).ifPresent(group -> process.show(new CommandLog(group)));
+        Layout.ofServer(config.directory())
+            .ifPresent(group -> process.showCrashes(() -> new CrashLog(group).all(time.now())));
+        time.fork("heap", new HeapTrimmer(time)::run);
         Directory state = directory.child(config.role().word());
         directory.sync(); // Otherwise, a loss of power may remove the directory.
         process.serve(role(process, state));

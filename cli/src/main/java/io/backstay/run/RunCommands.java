@@ -12,11 +12,14 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.StuckRun;
 import io.backstay.terminal.MissingAnswers;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
 import io.backstay.terminal.WaitingFor;
+import io.backstay.wire.Command.Describe;
+import io.backstay.wire.Command.MayResume;
 import io.backstay.wire.Command.Watch;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -329,7 +332,8 @@ public final class RunCommands {
       name = "cancel",
       description =
           "Cancel a run. What it has copied so far is kept, and the next run of the same "
-              + "kind continues there.",
+              + "kind continues there. If the run's server is down, the command returns as soon as "
+              + "the cancellation is stored; it takes effect before the server resumes the work.",
       footer = "  backstay run cancel full-backup/vol0")
   static final class Cancel extends ShellCommand {
     private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
@@ -347,7 +351,8 @@ public final class RunCommands {
         Runs runs = connection.runs(group);
         RunKey run = runs.find(id);
         runs.cancel(run, "backstay run cancel");
-        Ended ended = detach ? ended(run, "CANCELLING") : ended(runs, run);
+        Ended ended =
+            detach ? ended(run, "CANCELLING") : ended(runs, connection.servers(group), run);
         shell.output().object(ended, () -> text(ended));
       }
       return 0;
@@ -360,15 +365,55 @@ public final class RunCommands {
           : state;
     }
 
-    private static Ended ended(Runs runs, RunKey run) throws UnreachableException {
-      Optional<Outcome> outcome = Optional.empty();
-      while (outcome.isEmpty()) outcome = runs.await(run, LOOK_EVERY);
+    private Ended ended(Runs runs, Servers servers, RunKey run)
+        throws UnreachableException, InterruptedException {
+      Optional<Outcome> outcome;
+      boolean told = false;
+      while ((outcome = runs.await(run, LOOK_EVERY)).isEmpty()) {
+        List<RunDescription.Waiting> waiting = runs.waiting(run);
+        if (waiting.isEmpty()) continue;
+        Optional<RunStatus> step = runs.status(run).filter(its -> its.operation() != null);
+        // A failure may be from before the server's restart.
+        if (step.isPresent() && answers(servers, step.get().server())) continue;
+        if (step.isPresent() && isLeft(servers, step.get().operation(), run)) {
+          shell
+              .output()
+              .say(
+                  "backstay: %s does not answer. It will cancel the operation instead of resuming it, and the run ends then: backstay run wait %s"
+                      .formatted(step.get().server(), id));
+          return ended(run, "CANCELLING");
+        }
+        String reason = WaitingFor.of(waiting.getFirst(), shell.time().now()).text();
+        if (!told) shell.output().say("backstay: cancelling; the run waits for " + reason);
+        told = true;
+      }
       return switch (outcome.get()) {
         case Outcome.Completed completed -> ended(completed.run(), "COMPLETED");
         case Outcome.Failed failed -> ended(failed.run(), "FAILED");
         case Outcome.Cancelled cancelled -> ended(cancelled.run(), "CANCELLED");
         case Outcome.Terminated terminated -> ended(terminated.run(), "TERMINATED");
       };
+    }
+
+    private static boolean answers(Servers servers, String server) throws InterruptedException {
+      try {
+        return servers.call(server, new Describe()) instanceof Reply.ServerFacts;
+      } catch (IOException e) {
+        return false;
+      }
+    }
+
+    /** Whether the catalog keeps the cancellation for a server that is down (rule G6). */
+    private static boolean isLeft(Servers servers, String operation, RunKey run)
+        throws InterruptedException {
+      try {
+        String catalog = servers.catalog().servers(Role.CATALOG).getFirst().name();
+        return servers.call(catalog, new MayResume(operation, run.runId()))
+                instanceof Reply.Refused refused
+            && refused.refusal().code() == RefusalCode.CANCELLED;
+      } catch (IOException e) {
+        return false;
+      }
     }
 
     private static Ended ended(RunKey run, String state) {

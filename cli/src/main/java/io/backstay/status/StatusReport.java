@@ -9,6 +9,7 @@ import io.backstay.group.Member;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.Crashes;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -116,6 +117,7 @@ public record StatusReport(
    * @param otherCatalog present if its history differs from that of the catalog, so that it does
    *     not follow the catalog
    * @param copies older copies of other servers, which it has stopped
+   * @param crashes present if it has crashed within the last day
    */
   public record Server(
       String name,
@@ -132,7 +134,8 @@ public record StatusReport(
       Optional<ServerDisk> disk,
       Map<String, String> labels,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> otherCatalog,
-      @JsonIgnore List<Reply.OlderCopy> copies) {}
+      @JsonIgnore List<Reply.OlderCopy> copies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Crashes> crashes) {}
 
   /**
    * The log of a volume.

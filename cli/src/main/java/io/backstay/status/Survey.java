@@ -3,6 +3,7 @@ package io.backstay.status;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RunProblems;
 import io.backstay.failure.SimulatedFailure;
+import io.backstay.group.CrashLog;
 import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
 import io.backstay.group.MachineCertificates;
@@ -131,7 +132,9 @@ public final class Survey {
     confirmations.write();
     CurrentOperations operations = new CurrentOperations(heard);
     askAll(operations.questions(asked)).await(ANSWER_MAX);
-    StatusReport servers = servers(now, operations.all());
+    CrashLoops crashes =
+        new CrashLoops(layout, new CrashLog(layout).all(now), elsewhere, facts, now);
+    StatusReport servers = servers(now, operations.all(), crashes);
     try {
       GroupDiagnosis.Result diagnosis =
           new GroupDiagnosis(
@@ -145,10 +148,13 @@ public final class Survey {
       return servers.with(
           records().stream()
               .map(record ->
-                  new VolumeView(record, heard, diagnosis.ofVolumes().get(record.volume()))
+                  new VolumeView(
+                          record,
+                          heard,
+                          crashes.explain(record, diagnosis.ofVolumes().get(record.volume())))
                       .report())
               .toList(),
-          Stream.concat(diagnosis.ofServers().stream(), runs().stream()).toList());
+          Stream.concat(crashes.explain(diagnosis.ofServers()).stream(), runs().stream()).toList());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -273,7 +279,7 @@ public final class Survey {
   }
 
   /** The report without volumes and problems. */
-  private StatusReport servers(Instant now, List<CurrentOperation> operations) {
+  private StatusReport servers(Instant now, List<CurrentOperation> operations, CrashLoops crashes) {
     Optional<Long> supervisor = pid(Member.SUPERVISOR);
     return new StatusReport(
         group.group(),
@@ -282,7 +288,7 @@ public final class Survey {
         new StatusReport.Process(
             supervisor, supervisor.isPresent() ? StatusReport.State.UP : StatusReport.State.DOWN),
         Stream.concat(group.servers().stream(), elsewhere.stream())
-            .map(server -> server(server, now))
+            .map(server -> server(server, now, crashes))
             .toList(),
         temporal(),
         known.map(CatalogView::confirmed),
@@ -316,7 +322,7 @@ public final class Survey {
     return state == StatusReport.State.UNKNOWN ? confirmations.last(name) : Optional.empty();
   }
 
-  private StatusReport.Server server(ServerRecord server, Instant now) {
+  private StatusReport.Server server(ServerRecord server, Instant now, CrashLoops crashes) {
     Optional<Long> pid = pid(server.name());
     StatusReport.State state = state(server.name(), pid);
     Optional<Reply.ServerFacts> answer =
@@ -347,7 +353,8 @@ public final class Survey {
             .map(ServerRecord::labels)
             .orElseGet(server::labels),
         answer.flatMap(Reply.ServerFacts::catalog).filter(its -> its.other().isPresent()),
-        answer.map(Reply.ServerFacts::copies).orElse(List.of()));
+        answer.map(Reply.ServerFacts::copies).orElse(List.of()),
+        crashes.of(server.name()));
   }
 
   /**

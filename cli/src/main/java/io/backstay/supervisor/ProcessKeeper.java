@@ -1,12 +1,16 @@
 package io.backstay.supervisor;
 
+import io.backstay.failure.SimulatedFailure;
+import io.backstay.group.CrashLog;
 import io.backstay.group.Launch;
 import io.backstay.group.Layout;
 import io.backstay.group.Member;
 import io.backstay.group.ServerUser;
 import io.backstay.seam.Time;
+import io.backstay.wire.Crashes;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -15,6 +19,9 @@ import org.slf4j.LoggerFactory;
 /** Keeps one process of the group running: takes over an existing one, or starts a new one. */
 final class ProcessKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(ProcessKeeper.class);
+
+  private static final Duration EXIT_LOOK_EVERY = Duration.ofMillis(20);
+  private static final int EXIT_LOOKS_MAX = 100;
 
   /** An action before each start. */
   interface Preparation {
@@ -36,6 +43,12 @@ final class ProcessKeeper {
   private final SystemdSlices slices = SystemdSlices.ofThisMachine();
 
   private Optional<ProcessIdentity> running = Optional.empty();
+
+  /** Empty for an adopted process: only its parent learns its exit code. */
+  private Optional<Process> child = Optional.empty();
+
+  private boolean failedToStart;
+  private Instant begun = Instant.EPOCH;
   private long begunNanos;
   private long dueNanos;
 
@@ -71,7 +84,7 @@ final class ProcessKeeper {
     if (!adopted()) start();
   }
 
-  private void ended() {
+  private void ended() throws InterruptedException {
     Duration lived = Duration.ofNanos(time.nanos() - begunNanos);
     Duration delay = backoff.ended(lived);
     LOG.warn(
@@ -82,11 +95,41 @@ final class ProcessKeeper {
         delay.toSeconds());
     running = Optional.empty();
     dueNanos = time.nanos() + delay.toNanos();
+    recordCrash(lived);
+  }
+
+  private void recordCrash(Duration lived) throws InterruptedException {
+    Optional<Crashes> crash =
+        new Exit(exitCode(), new LastWords(layout).since(begun, member.name()), lived)
+            .crash(member.name(), time.now());
+    child = Optional.empty();
+    failedToStart = crash.filter(one -> one.cause() == Crashes.Cause.FAILED_START).isPresent();
+    try {
+      if (crash.isEmpty() || isSimulated()) return;
+      LOG.warn("{} crashed: {}", member.name(), crash.get().detail());
+      new CrashLog(layout).add(crash.get());
+    } catch (IOException e) {
+      LOG.warn("the crash of {} cannot be recorded: {}", member.name(), e.toString());
+    }
+  }
+
+  /** The exit code arrives a moment after the end of the process. */
+  private Optional<Integer> exitCode() throws InterruptedException {
+    for (int i = 0; i < EXIT_LOOKS_MAX && child.filter(Process::isAlive).isPresent(); i++)
+      time.sleep(EXIT_LOOK_EVERY);
+    return child.filter(process -> !process.isAlive()).map(Process::exitValue);
+  }
+
+  private boolean isSimulated() throws IOException {
+    return layout.simulatedFailures().at(time.now()).stream()
+        .anyMatch(one ->
+            one.kind() == SimulatedFailure.Kind.SERVER && one.servers().contains(member.name()));
   }
 
   private boolean adopted() {
     running = processes.find(member.name());
     running.ifPresent(process -> {
+      begun = time.now();
       begunNanos = time.nanos();
       LOG.info("{} lives already (pid {}): adopted", member.name(), process.pid());
     });
@@ -96,15 +139,20 @@ final class ProcessKeeper {
   private void start() throws InterruptedException {
     try {
       preparation.make(backoff.isHopeless());
+      begun = time.now();
       begunNanos = time.nanos();
       List<String> command = user.starting(member);
+      // Perhaps systemd is what fails. But a process that is killed must not escape its limits.
+      boolean withoutSlice = backoff.isHopeless() && failedToStart;
       Process process =
           launch.startDetached(
-              backoff.isHopeless() ? command : slices.start(member.name(), command),
+              withoutSlice ? command : slices.start(member.name(), command),
               layout.directory(),
               layout.printed(member.name()));
+      child = Optional.of(process);
       running = processes.record(member.name(), process.pid());
       LOG.info("{} started (pid {})", member.name(), process.pid());
+      if (running.isEmpty()) recordCrash(Duration.ZERO);
     } catch (IOException e) {
       LOG.error("{} could not be started: {}", member.name(), e.getMessage());
     }

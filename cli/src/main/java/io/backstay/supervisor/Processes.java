@@ -1,5 +1,6 @@
 package io.backstay.supervisor;
 
+import io.backstay.group.CrashLog;
 import io.backstay.group.Layout;
 import io.backstay.group.Member;
 import io.backstay.group.ServerUser;
@@ -56,6 +57,11 @@ public final class Processes {
    */
   boolean isStartedAsNow(String name, ProcessIdentity process) {
     return Member.mark(layout, name).stream().allMatch(word -> table.hasArgument(process, word));
+  }
+
+  /** A process that was stopped on purpose starts with a clean record (rule G6). */
+  void forgetCrashes(String name) {
+    new CrashLog(layout).forget(name);
   }
 
   boolean alive(ProcessIdentity process) {

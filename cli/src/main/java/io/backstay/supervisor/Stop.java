@@ -36,6 +36,7 @@ final class Stop {
         if (ended(process)) say.accept(name + " stopped");
         else left.add("%s (pid %d)".formatted(name, process.pid()));
       }
+      processes.forgetCrashes(name);
     }
     return left;
   }

@@ -199,7 +199,8 @@ class StatusTextTest {
         Optional.empty(),
         Map.of(),
         Optional.empty(),
-        List.of());
+        List.of(),
+        Optional.empty());
   }
 
   /** After an upgrade, a restarted server runs the new build while the others run the old one. */
@@ -248,7 +249,8 @@ class StatusTextTest {
                     "a0", 15L << 30, 20L << 30, Optional.empty(), Optional.empty(), NO_TEXT)),
             Map.of(),
             Optional.empty(),
-            List.of());
+            List.of(),
+            Optional.empty());
     assertThat(StatusCommand.servers(report(State.UP, server)).lines().toList().get(1))
         .endsWith("300 days     15.0 GiB of 20.0 GiB");
   }

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +32,8 @@ import org.junit.jupiter.api.Assumptions;
 public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   private static final Duration WAIT_MAX = Duration.ofMinutes(4);
   private static final int LOG_LINES = 40;
+
+  private final Map<String, String> variables = new HashMap<>();
 
   public LiveGroup(Path directory) {
     super(LiveGroup::typed, System.getenv(), directory, Time.system());
@@ -55,8 +58,15 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
    */
   public static LiveGroup launched(Path directory, String... more)
       throws IOException, InterruptedException {
+    return launched(directory, Map.of(), more);
+  }
+
+  /** The same, with more variables for the processes of the group. */
+  public static LiveGroup launched(Path directory, Map<String, String> variables, String... more)
+      throws IOException, InterruptedException {
     requireTemporal();
     LiveGroup group = new LiveGroup(directory);
+    group.variables.putAll(variables);
     List<String> up = new ArrayList<>(List.of("up", "--while"));
     up.add(Long.toString(ProcessHandle.current().pid()));
     up.addAll(List.of(more));
@@ -150,6 +160,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     builder
         .environment()
         .putAll(Map.of("BACKSTAY_DIR", directory().toString(), "BACKSTAY_NO_BUILD", "1"));
+    builder.environment().putAll(variables);
     return new Running(String.join(" ", arguments), builder.start(), out, err);
   }
 
@@ -219,7 +230,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     Path directory = directory().resolve("logs");
     if (!Files.isDirectory(directory)) return "";
     try (var files = Files.list(directory)) {
-      for (Path log : files.sorted().toList()) {
+      for (Path log : files.filter(Files::isRegularFile).sorted().toList()) {
         List<String> lines = Files.readAllLines(log);
         text.append("\n== ").append(log.getFileName()).append('\n');
         lines

@@ -7,11 +7,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.launcher.Script.Outcome;
 import io.backstay.launcher.Script.Started;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -171,6 +174,29 @@ class LauncherTest {
         .contains("-XX:MaxDirectMemorySize=216m")
         .doesNotContain("TieredStopAtLevel")
         .contains("backstay.jar server run --config x");
+  }
+
+  /** Rule G5. A real JVM works out the limit from the launcher's options. */
+  @Test
+  void theHeapLimitOfAServerFollowsTheMemoryOfItsHost() throws Exception {
+    String line = launcher(jdk("jdk-25", "25")).run("server", "run", "--config", "x").out();
+    List<String> options =
+        Stream.of(line.split(" ")).filter(word -> word.matches("-X(m|X:).*")).toList();
+
+    assertThat(heapMebibytes(options, "512m")).isGreaterThan(96);
+    assertThat(heapMebibytes(options, "8g")).isEqualTo(1024);
+    assertThat(heapMebibytes(options, "1t")).isEqualTo(16 * 1024);
+  }
+
+  private static long heapMebibytes(List<String> options, String memory) throws IOException {
+    List<String> command = new ArrayList<>(options);
+    command.addFirst(System.getProperty("java.home") + "/bin/java");
+    command.addAll(List.of("-XX:MaxRAM=" + memory, "-XX:+PrintFlagsFinal", "-version"));
+    Process java = new ProcessBuilder(command).redirectErrorStream(true).start();
+    String flags = new String(java.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    Matcher limit = Pattern.compile(" MaxHeapSize += (\\d+)").matcher(flags);
+    assertThat(limit.find()).as(flags).isTrue();
+    return Long.parseLong(limit.group(1)) >> 20;
   }
 
   @Test

@@ -18,6 +18,7 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -69,7 +70,8 @@ class SurveyTest {
                 SINCE,
                 Optional.empty(),
                 Optional.empty(),
-                List.of());
+                List.of(),
+                Stability.UNKNOWN);
         case Command.ListVolumes _ ->
             new Reply.Volumes(
                 List.of(

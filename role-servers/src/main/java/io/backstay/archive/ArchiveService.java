@@ -41,6 +41,7 @@ import io.backstay.wire.Peer;
 import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -104,9 +105,7 @@ public final class ArchiveService implements RoleService {
     DeletedVolumes deleted = new DeletedVolumes(parts, store, histories, points);
     this.role =
         new ArchiveOperations(parts, store, intakes, targets, histories, points, earlier, deleted);
-    this.operations =
-        new Operations<>(
-            parts.config().name(), parts.time(), store, role, new DestroyCheck(parts.servers()));
+    this.operations = new Operations<>(parts, store, role, new DestroyCheck(parts.servers()));
     this.deletion = new DeletionInTime(parts, store, deleted, operations);
     this.memories = way.map(Way::memories);
     this.exports = way.isEmpty() ? Optional.empty() : Optional.of(exports(way.get()));
@@ -119,6 +118,7 @@ public final class ArchiveService implements RoleService {
         way.memories(),
         parts.time(),
         way.door(),
+        parts.crashes(),
         new LentPoints(parts, store, points));
   }
 
@@ -127,6 +127,7 @@ public final class ArchiveService implements RoleService {
     if (memories.isPresent())
       KnownClock.continueIn(parts.directory(), memories.get().bootId(), parts.holdClock());
     store.load();
+    parts.crashes().load();
     parts.uses().begin(List.of());
     targets.forgetOld();
     histories.start();
@@ -217,7 +218,13 @@ public final class ArchiveService implements RoleService {
   }
 
   @Override
+  public List<Stability.Delayed> delayed() {
+    return parts.crashes().delayed();
+  }
+
+  @Override
   public void stop() throws InterruptedException {
+    parts.crashes().stop();
     earlier.stop();
     deletion.stop();
     if (exports.isPresent()) exports.get().stop();

@@ -79,6 +79,12 @@ final class CatalogRules {
       case Command.Reserve reserve -> reserve(state, reserve, now);
       case Command.Release release -> release(state, release, now);
       case Command.EndRun end -> endRun(state, end, now);
+      case Command.LeaveCancel(String operation, String runId) ->
+          endRun(state, new Command.EndRun(EndedRuns.key(operation, runId)), now);
+      case Command.MayResume(String operation, String runId) ->
+          state.ended().containsKey(EndedRuns.key(operation, runId))
+              ? refused(state, Refusal.of(RefusalCode.CANCELLED, "the run was cancelled"))
+              : unchanged(state, new Reply.Done());
       case Command.DepositGrant deposit -> GrantRules.deposit(state, deposit, now);
       case Command.FindGrant find -> GrantRules.find(state, find);
       case Command.PermitPaths permit -> GrantRules.permit(state, permit);

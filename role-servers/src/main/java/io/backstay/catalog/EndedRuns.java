@@ -33,6 +33,11 @@ final class EndedRuns {
             >= MAX;
   }
 
+  /** A cancelled operation is remembered like an ended run, under this name (rule G6). */
+  static String key(String operation, String runId) {
+    return operation + "@" + runId;
+  }
+
   /** Ends a reservation, and also its run if that may destroy data. */
   static List<CatalogChange> end(Reservation held, Instant now) {
     var released = new CatalogChange.Released(held.volume(), held.epoch());

@@ -12,12 +12,12 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
 import io.backstay.seam.SharedMemories;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.Stability;
 import java.io.IOException;
-import java.time.Duration;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,13 +58,14 @@ public final class OpenExports {
   private final Time time;
   private final ServedPoint.Ground ground;
   private final MetadataFile<ExportList> file;
-  private final FatalOpenings openings;
+  private final CrashGuard crashes;
 
   /** Only one export is opened or closed at a time. */
   private final Guard lock = new Guard();
 
   private final Map<String, Served> served = new ConcurrentHashMap<>();
   private final Map<String, String> troubles = new ConcurrentHashMap<>();
+  private final Map<String, CrashGuard.Watched> reopening = new ConcurrentHashMap<>();
   private volatile ExportList list = ExportList.EMPTY;
 
   private record Served(ServedPoint point, String nbdUri) {}
@@ -79,9 +80,10 @@ public final class OpenExports {
       SharedMemories memories,
       Time time,
       VolumeDoor door,
+      CrashGuard crashes,
       Points points)
       throws IOException {
-    this(server, devices, memories, time, door, points, FRAMES);
+    this(server, devices, memories, time, door, crashes, points, FRAMES);
   }
 
   /**
@@ -93,6 +95,7 @@ public final class OpenExports {
       SharedMemories memories,
       Time time,
       VolumeDoor door,
+      CrashGuard crashes,
       Points points,
       int frames)
       throws IOException {
@@ -100,7 +103,7 @@ public final class OpenExports {
     this.points = points;
     this.time = time;
     this.file = new MetadataFile<>(server, LIST, ExportList.class);
-    this.openings = new FatalOpenings(server);
+    this.crashes = crashes;
     Directory files = server.child(FILES);
     server.sync();
     this.ground =
@@ -120,7 +123,6 @@ public final class OpenExports {
    */
   public void start() throws IOException {
     list = loaded();
-    openings.load();
     for (ExportEntry entry : list.exports()) {
       if (entry.phase() == Phase.OPEN) serveSoon(entry);
       else finishTakingBack(entry);
@@ -163,19 +165,17 @@ public final class OpenExports {
     }
   }
 
+  /** If the archive keeps dying while it opens the export, that is delayed (rule G6). */
   private void serveSoon(ExportEntry entry) {
-    int deaths = openings.deaths(entry.name());
-    Duration delay = FatalOpenings.delay(deaths);
-    if (delay.isPositive())
-      troubles.put(
-          entry.name(),
-          "it is not served: its archive ended %d times while it opened it. The next try is at %s"
-              .formatted(deaths, time.now().plus(delay).truncatedTo(ChronoUnit.SECONDS)));
+    var work = new Stability.Resumed(Stability.Resumed.EXPORT, entry.volume(), entry.name());
+    CrashGuard.Watched opening = crashes.resume(entry.holder(), work, 0);
+    reopening.put(entry.name(), opening);
     time.fork(
         "open " + entry.name(),
         () -> {
           try {
-            time.sleep(delay);
+            for (Optional<CrashGuard.Wait> wait; (wait = opening.tryToRun()).isPresent(); )
+              time.sleep(wait.get().duration());
             serveAgain(entry);
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -267,12 +267,16 @@ public final class OpenExports {
   }
 
   private void serveOnceMore(ExportEntry entry) throws RefusedException, IOException {
-    openings.begin(entry.name());
     try {
       serve(entry);
     } finally {
-      openings.survived(entry.name());
+      reopened(entry);
     }
+  }
+
+  /** The process has survived, whether the export could be opened or not. */
+  private void reopened(ExportEntry entry) {
+    Optional.ofNullable(reopening.remove(entry.name())).ifPresent(CrashGuard.Watched::end);
   }
 
   private void serve(ExportEntry entry) throws RefusedException, IOException {
@@ -325,7 +329,7 @@ public final class OpenExports {
     ground.delete(entry);
     points.release(entry.volume(), entry.holder());
     publish(list.without(entry.name()));
-    openings.survived(entry.name());
+    reopened(entry);
     troubles.remove(entry.name());
   }
 
@@ -385,7 +389,11 @@ public final class OpenExports {
         now.map(Served::nbdUri),
         entry.since(),
         now.flatMap(one -> one.point().trouble())
-            .or(() -> Optional.ofNullable(troubles.get(entry.name()))),
+            .or(() -> Optional.ofNullable(troubles.get(entry.name())))
+            .or(() ->
+                Optional.ofNullable(reopening.get(entry.name()))
+                    .flatMap(CrashGuard.Watched::obstacle)
+                    .map(wait -> "it is not served: its archive " + wait.reason())),
         now.isPresent() ? door.clients(entry.name()) : List.of());
   }
 }

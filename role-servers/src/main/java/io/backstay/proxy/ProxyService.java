@@ -17,6 +17,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
@@ -55,8 +56,7 @@ public final class ProxyService implements RoleService {
     this.intakes = new WlogIntakes(parts, volumes, intervalBytesMax);
     this.operations =
         new Operations<>(
-            parts.config().name(),
-            parts.time(),
+            parts,
             store,
             new ProxyOperations(parts, store, volumes, intakes),
             new DestroyCheck(parts.servers()));
@@ -65,6 +65,7 @@ public final class ProxyService implements RoleService {
   @Override
   public void start() throws IOException {
     store.load();
+    parts.crashes().load();
     parts.uses().begin(List.of());
     volumes.start();
     operations.resume();
@@ -77,7 +78,13 @@ public final class ProxyService implements RoleService {
   }
 
   @Override
+  public List<Stability.Delayed> delayed() {
+    return parts.crashes().delayed();
+  }
+
+  @Override
   public void stop() throws InterruptedException {
+    parts.crashes().stop();
     operations.stop();
     for (OpenVolume volume : volumes.all()) intakes.displace(volume.name());
     volumes.close();

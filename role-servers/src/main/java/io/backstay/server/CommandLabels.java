@@ -58,6 +58,8 @@ final class CommandLabels implements AutoCloseable {
           Command.ForDqlite _,
           Command.ReadCatalog _,
           Command.EndRun _,
+          Command.LeaveCancel _,
+          Command.MayResume _,
           Command.DepositGrant _,
           Command.FindGrant _,
           Command.PermitPaths _,

@@ -59,6 +59,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.ListGivenCommands _,
           Command.ReadCatalog _,
           Command.ListSchedules _,
+          Command.MayResume _,
           Command.MayDestroy _ ->
           ALL;
 
@@ -76,6 +77,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.Reserve _,
           Command.Release _,
           Command.EndRun _,
+          Command.LeaveCancel _,
           Command.FindGrant _,
           Command.WithdrawPaths _,
           Command.WriteProtection _,

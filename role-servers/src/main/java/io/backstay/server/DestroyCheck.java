@@ -2,7 +2,9 @@ package io.backstay.server;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.RequestingRun;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Command;
@@ -53,6 +55,22 @@ public record DestroyCheck(Servers servers) {
     require(new Command.MayDestroy(volume, OperationKind.RETAIN, run, 0, null, clock));
   }
 
+  /**
+   * Whether the run has cancelled this operation while the server was down (rule G6). False if the
+   * catalog cannot be asked.
+   */
+  public boolean isCancelled(String operation, RequestingRun asker) throws InterruptedException {
+    if (asker.workflowId().isEmpty()) return false;
+    try {
+      ask(servers, new Command.MayResume(operation, asker.runId()));
+      return false;
+    } catch (RefusedException e) {
+      return e.refusal().code() == RefusalCode.CANCELLED;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
   private void require(Command.MayDestroy ask)
       throws RefusedException, IOException, InterruptedException {
     Reply reply;
@@ -72,7 +90,7 @@ public record DestroyCheck(Servers servers) {
    *
    * @throws RefusedException if the catalog refuses
    */
-  static Reply ask(Servers servers, Command.MayDestroy question)
+  static Reply ask(Servers servers, Command.ForCatalog question)
       throws RefusedException, IOException, InterruptedException {
     String catalog =
         servers.catalog().servers(Role.CATALOG).stream()

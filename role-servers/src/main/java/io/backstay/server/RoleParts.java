@@ -33,7 +33,8 @@ public record RoleParts(
     GrantCheck grants,
     PathUses uses,
     BufferPool pool,
-    HoldClock holdClock) {
+    HoldClock holdClock,
+    CrashGuard crashes) {
   public RoleParts {
     Objects.requireNonNull(config, "config");
     Objects.requireNonNull(release, "release");
@@ -47,6 +48,7 @@ public record RoleParts(
     Objects.requireNonNull(uses, "uses");
     Objects.requireNonNull(pool, "pool");
     Objects.requireNonNull(holdClock, "holdClock");
+    Objects.requireNonNull(crashes, "crashes");
   }
 
   public RoleParts(
@@ -73,14 +75,15 @@ public record RoleParts(
         grants,
         uses,
         pool,
-        new HoldClock(time));
+        new HoldClock(time),
+        new CrashGuard(directory, time));
   }
 
   /** The same parts with another check of records. */
   public RoleParts with(RecordCheck records) {
     return new RoleParts(
         config, release, directory, devices, time, dialer, servers, records, grants, uses, pool,
-        holdClock);
+        holdClock, crashes);
   }
 
   /** An additional pool, separate from that of the image transfers. */

@@ -11,6 +11,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
@@ -71,6 +72,11 @@ public interface RoleService {
         Refusal.of(RefusalCode.UNSUPPORTED, "only an archive can put its data aside")
             .attempted("follow " + view.mark())
             .next("move the directory of this server away, then: backstay up --replace SERVER"));
+  }
+
+  /** Work that waits because the server crashed repeatedly (rule G6). */
+  default List<Stability.Delayed> delayed() {
+    return List.of();
   }
 
   /** Registers the metrics of the role. Called once, before {@link #start}. */

@@ -18,10 +18,12 @@ import io.backstay.space.DiskUse;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.Crashes;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -40,6 +42,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -79,6 +82,9 @@ public final class ServerProcess implements AutoCloseable {
   /** The newest recovery kit of the group, in the directory of a server (rule N5). */
   public static final String KIT_FILE = "recovery.kit";
 
+  /** So much delayed work is named in an answer. */
+  private static final int DELAYED_MAX = 10;
+
   private final ServerConfig config;
   private final String software;
   private final Time time;
@@ -105,6 +111,7 @@ public final class ServerProcess implements AutoCloseable {
   private String toldTemporal = "";
 
   private volatile GivenCommands commands = GivenCommands.NONE;
+  private volatile Supplier<List<Crashes>> crashes = List::of;
   private volatile Optional<RefusedException> isCopy = Optional.empty();
 
   private ServerProcess(
@@ -202,6 +209,22 @@ public final class ServerProcess implements AutoCloseable {
     commands = its;
   }
 
+  /** From now on, this server reports the crashes of the processes on its host (rule G6). */
+  public void showCrashes(Supplier<List<Crashes>> onHost) {
+    crashes = onHost;
+    Gauge.builder("backstay.server.crashes", this::countCrashes)
+        .description("crashes of this server since it last ran for a day or was stopped cleanly")
+        .register(metrics.registry());
+  }
+
+  private int countCrashes() {
+    return crashes.get().stream()
+        .filter(
+            its -> its.server().equals(config.name()) && its.cause() != Crashes.Cause.FAILED_START)
+        .mapToInt(Crashes::count)
+        .sum();
+  }
+
   public Dialer dialer() {
     return dialer;
   }
@@ -239,6 +262,9 @@ public final class ServerProcess implements AutoCloseable {
   public String serve(RoleService role) throws IOException, InterruptedException, RefusedException {
     service = Optional.of(role);
     role.measure(metrics.registry());
+    Gauge.builder("backstay.work.delayed", () -> role.delayed().size())
+        .description("operations and exports that wait because the server crashed repeatedly")
+        .register(metrics.registry());
     // The other hosts are in the catalog's own state.
     if (config.role() == Role.CATALOG) role.start();
     showLife();
@@ -370,7 +396,11 @@ public final class ServerProcess implements AutoCloseable {
         network.certificate().getNotAfter().toInstant(),
         disk.facts(),
         catalogMark().map(mark -> new CatalogFacts(mark, Optional.empty())).or(servers::facts),
-        living.copies());
+        living.copies(),
+        new Stability(
+            crashes.get(),
+            service.stream().flatMap(role -> role.delayed().stream()).limit(DELAYED_MAX).toList(),
+            Runtime.getRuntime().maxMemory()));
   }
 
   /** The state of the catalog, if this process is the catalog. */

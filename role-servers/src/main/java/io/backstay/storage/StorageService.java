@@ -42,6 +42,7 @@ import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.SourceHashes;
+import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -88,12 +89,7 @@ public final class StorageService implements RoleService {
     this.paths = logged.paths();
     DestroyCheck destroying = new DestroyCheck(parts.servers());
     this.operations =
-        new Operations<>(
-            parts.config().name(),
-            parts.time(),
-            store,
-            new StorageOperations(parts, store, logged),
-            destroying);
+        new Operations<>(parts, store, new StorageOperations(parts, store, logged), destroying);
     this.loggedCommands = new LoggedCommands(store, operations, logged, destroying);
     this.targets = new Targets(parts);
   }
@@ -114,6 +110,7 @@ public final class StorageService implements RoleService {
   public void start() throws IOException {
     KnownClock.continueIn(parts.directory(), memories.bootId(), parts.holdClock());
     store.load();
+    parts.crashes().load();
     parts.uses().begin(uses());
     targets.forgetOld();
     logged.start();
@@ -139,7 +136,13 @@ public final class StorageService implements RoleService {
   }
 
   @Override
+  public List<Stability.Delayed> delayed() {
+    return parts.crashes().delayed();
+  }
+
+  @Override
   public void stop() throws InterruptedException {
+    parts.crashes().stop();
     operations.stop();
     logged.stop();
   }

@@ -56,10 +56,20 @@ public final class ImageCopy {
       throws RefusedException, InterruptedException {
     try {
       transfer.checkpoint();
-      pace.await(data.payload().sizeBytes());
+      pace.await(data.payload().sizeBytes(), () -> isStopped(transfer));
     } catch (RefusedException | InterruptedException e) {
       data.payload().close();
       throw e;
+    }
+  }
+
+  /** At a low rate, one range takes longer than a cancellation or a server's stop may. */
+  private static boolean isStopped(Transfer transfer) {
+    try {
+      transfer.checkpoint();
+      return false;
+    } catch (RefusedException e) {
+      return true;
     }
   }
 }

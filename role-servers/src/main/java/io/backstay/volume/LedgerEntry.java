@@ -8,6 +8,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.Stability;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
@@ -113,6 +114,23 @@ public record LedgerEntry(
         now,
         result,
         Optional.of(why));
+  }
+
+  /** A number that grows with durable progress, also across restarts (rule G6). */
+  long position() {
+    return countsFromZero() ? changed.toEpochMilli() : progress.bytesDone();
+  }
+
+  /** Whether each attempt counts its bytes from zero, although it only does what is left. */
+  boolean countsFromZero() {
+    return switch (work.kind()) {
+      case MERGE, RETAIN, REPLICATE -> true;
+      default -> false;
+    };
+  }
+
+  Stability.Resumed resumed(String volume) {
+    return new Stability.Resumed(work.kind().word(), volume, asker.workflowId());
   }
 
   boolean hasSameWork(Work other) {

@@ -10,8 +10,10 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.server.DestroyCheck;
 import io.backstay.server.EpochCheck;
+import io.backstay.server.RoleParts;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -26,6 +28,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +46,8 @@ import org.slf4j.LoggerFactory;
  * {@link #PARK_AFTER}.
  *
  * <p><b>A restart</b> resumes each entry that is RUNNING ({@link #resume}), from its durable
- * progress.
+ * progress, unless its run was cancelled meanwhile. If the server keeps dying, {@link CrashGuard}
+ * delays it (rule G6).
  */
 public final class Operations<M extends VolumeMetadata<M>> {
   /** An operation that was not watched for this time is parked (rule K3). */
@@ -56,6 +60,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
   private final VolumeStore<M> store;
   private final OperationRole<M> role;
   private final EpochCheck epochs;
+  private final CrashGuard crashes;
   private final RetryLoop<M> attempts;
   private final Map<String, RunningOperation> running = new ConcurrentSkipListMap<>();
   private final Map<String, ReentrantLock> doors = new ConcurrentHashMap<>();
@@ -67,17 +72,14 @@ public final class Operations<M extends VolumeMetadata<M>> {
    * @param destroying asked before each attempt at destructive work
    */
   public Operations(
-      String server,
-      Time time,
-      VolumeStore<M> store,
-      OperationRole<M> role,
-      DestroyCheck destroying) {
-    this.server = server;
-    this.time = time;
+      RoleParts parts, VolumeStore<M> store, OperationRole<M> role, DestroyCheck destroying) {
+    this.server = parts.config().name();
+    this.time = parts.time();
+    this.crashes = parts.crashes();
     this.store = store;
     this.role = role;
     this.epochs = new EpochCheck(destroying.servers());
-    this.attempts = new RetryLoop<>(time, store, role, destroying);
+    this.attempts = new RetryLoop<>(server, time, store, role, destroying);
     this.stopping = time.gate();
   }
 
@@ -85,9 +87,10 @@ public final class Operations<M extends VolumeMetadata<M>> {
   public void resume() {
     for (M volume : store.all()) {
       for (LedgerEntry entry : volume.ledger().entries()) {
-        if (entry.state() == State.RUNNING) run(volume.volume(), entry);
+        if (entry.state() == State.RUNNING) resume(volume.volume(), entry);
       }
     }
+    crashes.forgetEnded();
     time.fork("park", this::parkUnwatched);
   }
 
@@ -325,9 +328,24 @@ public final class Operations<M extends VolumeMetadata<M>> {
   }
 
   private void run(String volume, LedgerEntry entry) {
-    RunningOperation live = new RunningOperation(time, volume, entry);
+    var watched = crashes.begin(entry.operation(), entry.resumed(volume), entry.position());
+    fork(new RunningOperation(time, volume, entry, watched), _ -> {});
+  }
+
+  private void resume(String volume, LedgerEntry entry) {
+    var watched = crashes.resume(entry.operation(), entry.resumed(volume), entry.position());
+    fork(new RunningOperation(time, volume, entry, watched), attempts::stopIfCancelled);
+  }
+
+  private void fork(RunningOperation live, Consumer<RunningOperation> first) {
+    LedgerEntry entry = live.entry();
     running.put(entry.operation(), live);
-    time.fork(entry.operation(), () -> attempts.untilOver(live, () -> ended(live)));
+    time.fork(
+        entry.operation(),
+        () -> {
+          first.accept(live);
+          attempts.untilOver(live, () -> ended(live));
+        });
     time.fork("record " + entry.operation(), () -> attempts.recordProgress(live));
   }
 

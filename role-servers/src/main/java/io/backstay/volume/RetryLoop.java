@@ -9,6 +9,7 @@ import io.backstay.model.Signed;
 import io.backstay.seam.DamagedDataException;
 import io.backstay.seam.Delays;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.server.DestroyCheck;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -28,16 +29,36 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
   private static final Duration RECORD_EVERY = Duration.ofSeconds(1);
   private static final Logger LOG = LoggerFactory.getLogger(RetryLoop.class);
 
+  private final String server;
   private final Time time;
   private final VolumeStore<M> store;
   private final OperationRole<M> role;
   private final DestroyCheck destroying;
 
-  RetryLoop(Time time, VolumeStore<M> store, OperationRole<M> role, DestroyCheck destroying) {
+  RetryLoop(
+      String server,
+      Time time,
+      VolumeStore<M> store,
+      OperationRole<M> role,
+      DestroyCheck destroying) {
+    this.server = server;
     this.destroying = destroying;
     this.time = time;
     this.store = store;
     this.role = role;
+  }
+
+  /**
+   * Applies a cancellation that arrived while the server was down. If the catalog is down too, the
+   * operation resumes, and stops when its run reaches the server.
+   */
+  void stopIfCancelled(RunningOperation live) {
+    try {
+      if (destroying.isCancelled(live.operation(), live.entry().asker()))
+        live.stop(RunningOperation.Stop.CANCELLED);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /**
@@ -51,9 +72,8 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
       while (true) {
         long before = live.current().progress().bytesDone();
         try {
-          live.checkpoint();
-          requireMayDestroy(live);
-          conclude(live, role.attempt(live));
+          awaitTurn(live);
+          attempt(live);
           return;
         } catch (RefusedException e) {
           if (live.stopped().isPresent()
@@ -85,6 +105,27 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
     } finally {
       ended.run();
       live.over();
+      live.crashes().end();
+    }
+  }
+
+  /** Waits if the server has died repeatedly during this operation (rule G6). */
+  private void awaitTurn(RunningOperation live) throws RefusedException, InterruptedException {
+    live.checkpoint();
+    for (Optional<CrashGuard.Wait> wait; (wait = live.crashes().tryToRun()).isPresent(); ) {
+      live.waitFor(server + " " + wait.get().reason(), wait.get().duration());
+      live.checkpoint();
+      if (live.crashes().obstacle().isEmpty()) live.stopWaiting();
+    }
+  }
+
+  private void attempt(RunningOperation live)
+      throws RefusedException, IOException, InterruptedException {
+    try {
+      requireMayDestroy(live);
+      conclude(live, role.attempt(live));
+    } finally {
+      live.crashes().pause();
     }
   }
 
@@ -204,6 +245,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         try {
           recordIfRunning(live, now);
           recorded = now.progress();
+          live.crashes().reached(now.position());
         } catch (IOException e) {
           LOG.warn("{}: its progress cannot be recorded: {}", live.operation(), e.toString());
         }

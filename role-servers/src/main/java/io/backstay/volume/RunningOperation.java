@@ -5,6 +5,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.transfer.Transfer;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,6 +32,7 @@ public final class RunningOperation implements Transfer {
   private final String volume;
   private final Gate wake;
   private final LedgerEntry entry;
+  private final CrashGuard.Watched crashes;
   private long watchedNanos;
   private long done;
   private long total;
@@ -47,7 +49,8 @@ public final class RunningOperation implements Transfer {
   private Optional<AutoCloseable> interruptible = Optional.empty();
   private final CountDownLatch over = new CountDownLatch(1);
 
-  RunningOperation(Time time, String volume, LedgerEntry entry) {
+  RunningOperation(Time time, String volume, LedgerEntry entry, CrashGuard.Watched crashes) {
+    this.crashes = crashes;
     this.time = time;
     this.volume = volume;
     this.entry = entry;
@@ -72,6 +75,10 @@ public final class RunningOperation implements Transfer {
 
   public LedgerEntry entry() {
     return entry;
+  }
+
+  CrashGuard.Watched crashes() {
+    return crashes;
   }
 
   /** Time since the first start, including crashes and restarts of the server. */
@@ -115,7 +122,12 @@ public final class RunningOperation implements Transfer {
   }
 
   /** Called when an attempt begins at this offset. All data before it are durable. */
-  public synchronized void beginAt(long offset) {
+  public void beginAt(long offset) {
+    if (!entry.countsFromZero()) crashes.continuesAt(offset);
+    began(offset);
+  }
+
+  private synchronized void began(long offset) {
     if (startedAt.isEmpty()) startedAt = Optional.of(offset);
     movedUpTo = Math.max(movedUpTo, offset);
     done = offset;
@@ -203,6 +215,10 @@ public final class RunningOperation implements Transfer {
       waiting = Optional.of("since %s: %s".formatted(since, cause));
     }
     wake.await(delay);
+  }
+
+  synchronized void stopWaiting() {
+    waiting = Optional.empty();
   }
 
   synchronized void watched() {

@@ -58,6 +58,21 @@ class EndedRunsTest {
         .isEqualTo(3);
   }
 
+  /** Rule G6. */
+  @Test
+  void aCancelThatWasLeftStopsOnlyThatOperationOfThatRun() {
+    CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState left = after(held, new Command.LeaveCancel("r1/step", "r1"));
+
+    assertThat(refusal(decide(left, new Command.MayResume("r1/step", "r1")).reply()))
+        .isEqualTo(RefusalCode.CANCELLED);
+    assertThat(decide(left, new Command.MayResume("r1/step", "after-a-reset")).reply())
+        .isEqualTo(new Reply.Done());
+    assertThat(decide(left, new Command.MayResume("r1/undo", "r1")).reply())
+        .isEqualTo(new Reply.Done());
+    assertThat(ask(left, CLEAR_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
+  }
+
   @Test
   void aRunThatWasSupersededMayNeitherDestroyNorReserveAgain() {
     CatalogState taken =

@@ -11,19 +11,18 @@ import io.backstay.nbd.Export;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.twin.FileDamage;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -49,6 +48,8 @@ class OpenExportsTest {
   }
 
   private void start(VolumeDoor at) throws IOException {
+    CrashGuard crashes = new CrashGuard(disk.directory("/state"), Time.system());
+    crashes.load();
     exports =
         new OpenExports(
             disk.directory("/state"),
@@ -56,6 +57,7 @@ class OpenExportsTest {
             disk.sharedMemories(),
             Time.system(),
             at,
+            crashes,
             archive,
             24);
     exports.start();
@@ -223,7 +225,7 @@ class OpenExportsTest {
     }
     start();
     assertThat(exports.list(Optional.empty()).getFirst().trouble().orElseThrow())
-        .contains("ended 2 times", "The next try is at");
+        .contains("crashed 3 times", "the next attempt is at");
     assertThat(exports.trouble("vol0").orElseThrow().found()).startsWith("its export reading: ");
     exports.close(new Command.CloseExport("vol0", "reading"));
     assertThat(names()).isEmpty();
@@ -239,13 +241,6 @@ class OpenExportsTest {
         return;
       }
     }
-  }
-
-  @Test
-  void itWaitsLongerEachTime() {
-    assertThat(IntStream.range(0, 5).mapToObj(FatalOpenings::delay).map(Duration::toMinutes))
-        .containsExactly(0L, 0L, 1L, 2L, 4L);
-    assertThat(FatalOpenings.delay(1000)).isEqualTo(Duration.ofMinutes(64));
   }
 
   @Test

@@ -17,6 +17,7 @@ import io.backstay.nbd.VolumeDoor;
 import io.backstay.nbd.WriteCache;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Time;
+import io.backstay.server.CrashGuard;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -81,6 +82,7 @@ class RealClientsOfExportsTest {
               LinuxSharedMemories.ofThisMachine(),
               Time.system(),
               door,
+              new CrashGuard(FileDirectory.at(state), Time.system()),
               this);
       exports.start();
     }

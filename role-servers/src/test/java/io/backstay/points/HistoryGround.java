@@ -130,8 +130,7 @@ final class HistoryGround {
             points,
             new EarlierVolumes(parts, store, histories, points),
             new DeletedVolumes(parts, store, histories, points));
-    operations =
-        new Operations<>("a0", parts.time(), store, role, new DestroyCheck(new LenientCatalog()));
+    operations = new Operations<>(parts, store, role, new DestroyCheck(new LenientCatalog()));
     histories.start();
   }
 

@@ -98,6 +98,9 @@ final class TwinGroup implements AfterEachCallback {
   /** The catalog's answer to servers that ask about a run. All other requests fail. */
   volatile Function<Command.MayDestroy, Reply> catalog = _ -> new Reply.Done();
 
+  /** Cancellations that runs have left with the catalog. */
+  volatile List<Command.MayResume> cancelled = List.of();
+
   TwinGroup() {
     this(Time.system());
   }

@@ -3,6 +3,8 @@ package io.backstay.roles;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -28,6 +30,10 @@ record TwinServers(Peer self, TwinGroup group) implements Servers {
       if (group.isCatalogAway) throw new UnreachableException("c0 is not there", null);
       return group.catalog.apply(asked);
     }
+    if (command instanceof Command.MayResume && !group.isCatalogAway)
+      return group.cancelled.contains(command)
+          ? new Reply.Refused(Refusal.of(RefusalCode.CANCELLED, "the run was cancelled"))
+          : new Reply.Done();
     for (TwinGroup.Server server : group.all()) {
       if (server.self.name().equals(name) && server.service != null) {
         try {

@@ -19,6 +19,7 @@ import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -49,7 +50,8 @@ class ConversationsTest {
           Instant.EPOCH.plusSeconds(1),
           Optional.empty(),
           Optional.empty(),
-          List.of());
+          List.of(),
+          Stability.UNKNOWN);
   private static final Message.OpenImage OPENING =
       new Message.OpenImage(
           "r/1", "vol0", 1, 4096, ChangeStamp.UNKNOWN, java.util.Optional.empty());

@@ -32,6 +32,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -75,7 +76,8 @@ class RemoteServersTest {
           Instant.EPOCH.plusSeconds(1),
           Optional.empty(),
           Optional.empty(),
-          List.of());
+          List.of(),
+          Stability.UNKNOWN);
 
   private static final History HISTORY = History.first(new Random(1));
 

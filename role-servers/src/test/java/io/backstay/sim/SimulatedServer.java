@@ -9,6 +9,7 @@ import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -144,7 +145,8 @@ public final class SimulatedServer {
         Instant.MAX,
         Optional.empty(),
         Optional.empty(),
-        List.of());
+        List.of(),
+        Stability.UNKNOWN);
   }
 
   /** Kills the process as SIGKILL does. The supervisor starts it again. */

@@ -598,6 +598,20 @@ public sealed interface Command {
   record EndRun(String originalRunId) implements ForCatalog {}
 
   /**
+   * Leaves a {@link Cancel} with the catalog while the operation's server is down (rule G6). It is
+   * kept as long as an ended run. Idempotent. Answered by {@link Reply.Done}.
+   *
+   * @param runId of the run that cancels; after a reset, another run may repeat the operation
+   */
+  record LeaveCancel(String operation, String runId) implements ForCatalog {}
+
+  /**
+   * Refused with {@code cancelled} after the same {@link LeaveCancel}, otherwise answered by {@link
+   * Reply.Done}. A server asks this before it resumes an operation.
+   */
+  record MayResume(String operation, String runId) implements ForCatalog {}
+
+  /**
    * An operator permits an open run to destroy data (rule U3). The catalog keeps the permission
    * until the run is over; a second one replaces the first. Answered by {@link Reply.Done}.
    *

@@ -45,6 +45,7 @@ public sealed interface Reply {
    * @param disk disk with the server's data
    * @param catalog state of the catalog that it knows; empty if it knows none
    * @param copies servers of other hosts of which an older copy was here
+   * @param stability crashes on its host, and their consequences
    */
   record ServerFacts(
       String name,
@@ -57,9 +58,11 @@ public sealed interface Reply {
       Instant certificateExpiry,
       Optional<DiskFacts> disk,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> catalog,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<OlderCopy> copies)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<OlderCopy> copies,
+      Stability stability)
       implements Reply {
     public ServerFacts {
+      stability = Objects.requireNonNullElse(stability, Stability.UNKNOWN);
       copies = copies == null ? List.of() : List.copyOf(copies);
     }
   }

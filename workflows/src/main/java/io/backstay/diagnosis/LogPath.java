@@ -2,11 +2,13 @@ package io.backstay.diagnosis;
 
 import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
+import io.backstay.model.LogPlan;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Shipping;
 import io.backstay.policy.DurationText;
+import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
 import io.backstay.recovery.Evidence;
 import io.backstay.recovery.Way;
@@ -94,11 +96,21 @@ final class LogPath {
                   .formatted(time(shipping.failingSince().get()), why(shipping.trouble()), unsent),
               again));
     Optional<Instant> oldest = shipping.oldestUnsent().filter(_ -> shipping.unsentBytes() > 0);
-    if (oldest.filter(this::isLate).isPresent())
+    if (oldest.filter(this::isLateWrite).isPresent())
       return Optional.of(
           late(
               "its log is sent late: %s are waiting, the oldest write is %s old"
                   .formatted(unsent, age(oldest.get())),
+              again));
+    // Without a cut, the storage does not know the age of these writes. The archive does.
+    Optional<Instant> archived = evidence.at(record.primary()).flatMap(Lateness::upToDateAt);
+    if (shipping.unsentBytes() > 0
+        && oldest.isEmpty()
+        && archived.filter(this::isLateWrite).isPresent())
+      return Optional.of(
+          late(
+              "its log is not cut: %s are waiting, and the newest restorable state is %s old"
+                  .formatted(unsent, age(archived.get())),
               again));
     Optional<String> first = proxies().stream().findFirst();
     boolean isDetour =
@@ -124,7 +136,23 @@ final class LogPath {
                 Subject.volumeAt(record.volume(), delivery.archive()),
                 "sending from %s to %s has failed since %s%s"
                     .formatted(proxy, delivery.archive(), time(since), why(delivery.trouble())),
-                Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))));
+                Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))))
+        .or(() -> delivery.oldest().filter(this::isLate).map(at -> behind(proxy, delivery, at)));
+  }
+
+  /** No transfer has failed: the archive hangs, or takes diffs more slowly than they arrive. */
+  private Problem behind(String proxy, Reply.Delivery delivery, Instant oldest) {
+    return new Problem(
+        Kind.LOG_LATE,
+        Subject.volumeAt(record.volume(), delivery.archive()),
+        "its changes reach %s late: %s are waiting at %s, the oldest for %s"
+            .formatted(delivery.archive(), Plan.bytes(delivery.bytes()), proxy, age(oldest)),
+        new Remedy(
+            Way.SEND_AGAIN,
+            List.of(new Step.Kick(record.volume())),
+            "",
+            "if the backlog does not shrink, check the disk and the log of %s, the network, and the rate limits of %s"
+                .formatted(delivery.archive(), record.volume())));
   }
 
   private Problem refused(String proxy, int diffs) {
@@ -233,6 +261,11 @@ final class LogPath {
 
   private boolean isLate(Instant since) {
     return since.plus(LATE).isBefore(evidence.now());
+  }
+
+  /** A write first waits for the next cut. */
+  private boolean isLateWrite(Instant written) {
+    return isLate(written.plus(record.log().map(LogPlan::cutInterval).orElse(Duration.ZERO)));
   }
 
   private String age(Instant at) {

@@ -39,6 +39,8 @@ public record Problem(
     OTHER_HISTORY(true),
     /** Two machines have the identity of one server, and the older one was stopped (rule N6). */
     SERVER_COPIED(true),
+    /** A process has crashed several times, and may do so again (rule G6). */
+    SERVER_CRASHING(true),
     WORKER_AWAY(true),
     TEMPORAL_AWAY(true),
     SUPERVISOR_AWAY(false),
@@ -62,7 +64,7 @@ public record Problem(
     /** New writes are not backed up. */
     LOG_OVERFLOW(false),
     LOG_FILLING(false),
-    /** Log reaches the proxies later than usual. */
+    /** Changes reach the proxies or an archive later than usual. */
     LOG_LATE(false),
     STANDBY_AWAY(false),
     STANDBY_LOST(false),
@@ -165,7 +167,7 @@ public record Problem(
       return new Subject(Optional.of(name), Optional.empty(), Optional.empty(), Optional.empty());
     }
 
-    static Subject volumeAt(String name, String server) {
+    public static Subject volumeAt(String name, String server) {
       return new Subject(
           Optional.of(name), Optional.of(server), Optional.empty(), Optional.empty());
     }
@@ -245,7 +247,8 @@ public record Problem(
    */
   public boolean isOfServer() {
     return switch (kind) {
-      case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY -> on.volume().isPresent();
+      case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY, SERVER_CRASHING ->
+          on.volume().isPresent();
       default -> false;
     };
   }

@@ -29,7 +29,13 @@ class LogPathTest {
   private OnLogFull onFull = OnLogFull.OVERFLOW;
   private ReleaseOn releaseOn = ReleaseOn.PROXY;
 
+  private int cutSeconds = LogPlan.CUT_SECONDS;
+
   private Optional<String> filling(String server, Reply.VolumeFacts facts) {
+    return path(server, facts).filling().stream().findFirst().map(Problem::line);
+  }
+
+  private LogPath path(String server, Reply.VolumeFacts facts) {
     ProtectionRecord record =
         new ProtectionRecord(
             1,
@@ -40,13 +46,13 @@ class LogPathTest {
             "s0",
             List.of("a0", "a1"),
             "a0",
-            Optional.of(new LogPlan("/dev/l", 4 * GIB, 1 << 26, onFull)),
+            Optional.of(new LogPlan("/dev/l", 4 * GIB, 1 << 26, onFull, cutSeconds)),
             Optional.of(
                 new Shipping(List.of("p0"), releaseOn, Shipping.NONE.compression(), 0, 0L)));
     Map<String, Reply.Volumes> heard = new TreeMap<>(up);
     heard.put(server, new Reply.Volumes(List.of(facts)));
     Evidence evidence = new Evidence("c0", Condition.FINE, record, heard, Map.of(), NOW);
-    return new LogPath(evidence).filling().stream().findFirst().map(Problem::line);
+    return new LogPath(evidence);
   }
 
   private static Reply.VolumeFacts facts(
@@ -134,6 +140,104 @@ class LogPathTest {
             "p0 will be full in 2 h 10 min, because its diffs wait for a1. Then the log stays at the storage; run: backstay up");
     assertThat(spool(90_000, fine, late)).isEmpty();
     assertThat(spool(SOON, fine)).isEmpty();
+  }
+
+  /** Rule G6. */
+  @Test
+  void diffsThatWaitLongAreLateAlthoughNoTransferHasFailed() {
+    assertThat(delaysOfDiffs(NOW.minusSeconds(10))).isEmpty();
+    assertThat(delaysOfDiffs(NOW.minusSeconds(120)))
+        .singleElement()
+        .asString()
+        .startsWith("its changes reach a0 late: 4.0 KiB are waiting at p0, the oldest for 2 min");
+  }
+
+  private List<String> delaysOfDiffs(Instant oldest) {
+    var waiting =
+        new Reply.Delivery("a0", 1, 4096, Optional.of(oldest), Optional.empty(), Optional.empty());
+    var spool =
+        new Reply.SpoolFacts(
+            1, 4096, Optional.of(7L), 0, List.of(waiting), Optional.empty(), Optional.empty());
+    return path("p0", facts(Optional.empty(), Optional.of(spool))).delays().stream()
+        .map(Problem::line)
+        .toList();
+  }
+
+  @Test
+  void writesAreLateOnlyAfterTheirCutWasDue() {
+    Optional<Instant> written = Optional.of(NOW.minusSeconds(120));
+    assertThat(delaysOfLog(written)).singleElement().asString().contains("sent late");
+    cutSeconds = 600;
+    assertThat(delaysOfLog(written)).isEmpty();
+  }
+
+  @Test
+  void writesThatAreNeverCutAreLate() {
+    archivedUntil(NOW.minusSeconds(10));
+    assertThat(delaysOfLog(Optional.empty())).isEmpty();
+    archivedUntil(NOW.minusSeconds(120));
+    assertThat(delaysOfLog(Optional.empty())).singleElement().asString().contains("is not cut");
+  }
+
+  private void archivedUntil(Instant time) {
+    var chain =
+        new Reply.ChainFacts(
+            Optional.of(1),
+            List.of(),
+            0,
+            0,
+            Optional.of(1L),
+            Optional.of(time),
+            Optional.empty(),
+            false);
+    var archive =
+        new Reply.ArchiveFacts(
+            Optional.empty(), Optional.of(chain), Optional.empty(), Optional.empty());
+    var facts =
+        new Reply.VolumeFacts(
+            "vol0",
+            VolumeKind.LOGGED,
+            4096,
+            "ARCHIVED",
+            1,
+            1,
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.of(archive));
+    up.put("a0", new Reply.Volumes(List.of(facts)));
+  }
+
+  private List<String> delaysOfLog(Optional<Instant> oldestUnsent) {
+    var shipping =
+        new Reply.ShippingFacts(
+            Optional.of("p0"),
+            4096,
+            4096,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            oldestUnsent,
+            Optional.empty());
+    var log =
+        new Reply.LogFacts(
+            "nbd:",
+            4096,
+            GIB,
+            10,
+            0,
+            0,
+            Optional.empty(),
+            1,
+            true,
+            Optional.empty(),
+            3,
+            Optional.empty(),
+            Optional.of(shipping));
+    return path("s0", facts(Optional.of(log), Optional.empty())).delays().stream()
+        .map(Problem::line)
+        .toList();
   }
 
   private Optional<String> spool(long seconds, Reply.Delivery... deliveries) {

@@ -1,0 +1,178 @@
+package io.backstay.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.Stability;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Rule G6. */
+class CrashGuardTest {
+  private final MemoryDisk disk = new MemoryDisk();
+  private Duration passed = Duration.ZERO;
+  private Duration clockError = Duration.ZERO;
+  private CrashGuard guard;
+
+  private final Time time =
+      new OtherTime(Time.system()) {
+        @Override
+        public Instant now() {
+          return Instant.parse("2026-11-21T03:00:00Z").plus(passed).plus(clockError);
+        }
+
+        @Override
+        public long nanos() {
+          return passed.toNanos();
+        }
+      };
+
+  private void restart() {
+    disk.processDeath();
+    guard = new CrashGuard(disk.directory("/state"), time);
+    guard.load();
+  }
+
+  private CrashGuard.Watched resume(String id, long position) {
+    return guard.resume(id, new Stability.Resumed("restore", id, ""), position);
+  }
+
+  /** Restarts the server after the third death in a row of these operations. */
+  private void dieThreeTimes(String... ids) {
+    for (int deaths = 1; deaths < 3; deaths++) {
+      restart();
+      for (String id : ids) assertThat(resume(id, 0).tryToRun()).isEmpty();
+    }
+    restart();
+  }
+
+  private static Duration waits(CrashGuard.Watched work) {
+    return work.tryToRun().map(CrashGuard.Wait::duration).orElse(Duration.ZERO);
+  }
+
+  @Test
+  void theDelayBeginsWithTheThirdDeathAndDoublesUpToALimit() {
+    dieThreeTimes("a");
+    for (long seconds : new long[] {15, 30, 60}) {
+      CrashGuard.Watched work = resume("a", 0);
+      assertThat(waits(work)).hasSeconds(seconds);
+      passed = passed.plusSeconds(seconds);
+      assertThat(work.tryToRun()).isEmpty();
+      restart();
+    }
+    assertThat(IntStream.of(11, 1000).mapToObj(CrashGuard::delay))
+        .containsOnly(Duration.ofMinutes(64));
+  }
+
+  @Test
+  void workThatProgressesIsNeverDelayed() {
+    for (int life = 1; life < 10; life++) {
+      restart();
+      assertThat(resume("recorded", life).tryToRun()).isEmpty();
+      CrashGuard.Watched unrecorded = resume("unrecorded", 0);
+      assertThat(unrecorded.tryToRun()).isEmpty();
+      unrecorded.continuesAt(life);
+    }
+  }
+
+  @Test
+  void readingTheSameDataAgainIsNoProgress() {
+    for (int life = 1; life < 3; life++) {
+      restart();
+      CrashGuard.Watched verify = resume("a", 100);
+      assertThat(verify.tryToRun()).isEmpty();
+      verify.reached(50);
+      verify.reached(100);
+    }
+    restart();
+    assertThat(resume("a", 100).tryToRun()).isPresent();
+  }
+
+  @Test
+  void deathsDuringTheDelayDoNotPostponeTheWork() {
+    dieThreeTimes("a");
+    resume("a", 0);
+    passed = passed.plusSeconds(10);
+    restart();
+    assertThat(waits(resume("a", 0))).hasSeconds(5);
+  }
+
+  @Test
+  void aClockThatIsSetBackDoesNotLengthenTheDelay() {
+    dieThreeTimes("a");
+    resume("a", 0);
+    clockError = Duration.ofDays(-1);
+    restart();
+    assertThat(waits(resume("a", 0))).hasSeconds(15);
+  }
+
+  @Test
+  void delayedWorkTakesTurnsUntilItProgressesPausesOrHasRunLong() {
+    dieThreeTimes("a", "b", "c", "d");
+    CrashGuard.Watched a = resume("a", 0);
+    CrashGuard.Watched b = resume("b", 0);
+    CrashGuard.Watched c = resume("c", 0);
+    CrashGuard.Watched d = resume("d", 0);
+    passed = passed.plusSeconds(15);
+
+    assertThat(a.tryToRun()).isEmpty();
+    assertThat(b.tryToRun().orElseThrow().reason()).endsWith("the restore of a is tried first");
+    a.reached(1);
+    assertThat(b.tryToRun()).isEmpty();
+    assertThat(c.tryToRun()).isPresent();
+    b.pause();
+    assertThat(c.tryToRun()).isEmpty();
+    assertThat(d.tryToRun()).isPresent();
+    passed = passed.plusMinutes(15);
+    assertThat(d.tryToRun()).isEmpty();
+  }
+
+  @Test
+  void aDeathCountsOnlyAgainstTheWorkWhoseTurnItWas() {
+    dieThreeTimes("deadly", "harmless");
+    CrashGuard.Watched deadly = resume("deadly", 0);
+    CrashGuard.Watched harmless = resume("harmless", 0);
+    passed = passed.plusSeconds(15);
+    assertThat(deadly.tryToRun()).isEmpty();
+    assertThat(harmless.tryToRun()).isPresent();
+    restart();
+
+    assertThat(waits(resume("deadly", 0))).hasSeconds(30);
+    assertThat(resume("harmless", 0).tryToRun()).isEmpty();
+  }
+
+  @Test
+  void cleanStopsAreNoDeathsAndEndTheDelay() {
+    dieThreeTimes("a");
+    resume("a", 0);
+    for (int stops = 0; stops < 5; stops++) {
+      guard.stop();
+      restart();
+      assertThat(resume("a", 0).tryToRun()).isEmpty();
+    }
+  }
+
+  @Test
+  void notesOfEndedWorkAreDropped() throws IOException {
+    dieThreeTimes("ended-earlier", "ends-now");
+    CrashGuard.Watched work = resume("ends-now", 0);
+    guard.forgetEnded();
+    work.end();
+
+    assertThat(guard.delayed()).isEmpty();
+    assertThat(disk.directory("/state").read("resumed-work")).asString().doesNotContain("deaths");
+  }
+
+  @Test
+  void aDamagedFileDelaysNothing() throws IOException {
+    dieThreeTimes("a");
+    disk.directory("/state").publish("resumed-work", new byte[] {1, 2, 3});
+    restart();
+    assertThat(resume("a", 0).tryToRun()).isEmpty();
+  }
+}

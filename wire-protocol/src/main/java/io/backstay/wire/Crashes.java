@@ -1,0 +1,61 @@
+package io.backstay.wire;
+
+import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Objects;
+
+/**
+ * A series of crashes of one process, as the supervisor of its host saw them (rule G6). A day
+ * without a crash ends the series.
+ *
+ * @param server name of a server, or "temporal"
+ * @param cause of the last crash
+ * @param detail for people: the name of the signal, or the last output of the process
+ */
+public record Crashes(
+    String server, int count, Instant first, Instant last, Cause cause, String detail) {
+  private static final Duration SERIES_ENDS_AFTER = Duration.ofDays(1);
+  private static final int DETAIL_CHARACTERS_MAX = 300;
+
+  /** Why a process ended. */
+  public enum Cause {
+    OUT_OF_MEMORY,
+    SIGNAL,
+    @JsonEnumDefaultValue
+    EXCEPTION,
+    /** It exited with an error right after its start, for example because its port is in use. */
+    FAILED_START
+  }
+
+  public Crashes {
+    Objects.requireNonNull(server, "server");
+    Objects.requireNonNull(first, "first");
+    Objects.requireNonNull(last, "last");
+    Objects.requireNonNull(cause, "cause");
+    detail = detail.substring(0, Math.min(detail.length(), DETAIL_CHARACTERS_MAX));
+  }
+
+  /** A single crash. */
+  public static Crashes one(String server, Instant at, Cause cause, String detail) {
+    return new Crashes(server, 1, at, at, cause, detail);
+  }
+
+  /** Adds a crash. Failed starts are a series of their own, because a successful start ends it. */
+  public Crashes then(Crashes next) {
+    boolean continues =
+        !isOver(next.last) && (cause == Cause.FAILED_START) == (next.cause == Cause.FAILED_START);
+    return continues
+        ? new Crashes(server, count + next.count, first, next.last, next.cause, next.detail)
+        : next;
+  }
+
+  public boolean isOver(Instant now) {
+    return !isLastWithin(SERIES_ENDS_AFTER, now);
+  }
+
+  /** Also true for a time slightly in the future, because the clocks of hosts differ. */
+  public boolean isLastWithin(Duration duration, Instant now) {
+    return Duration.between(last, now).abs().compareTo(duration) < 0;
+  }
+}
