@@ -6,6 +6,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
 import io.backstay.model.Role;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Gate;
@@ -197,6 +198,10 @@ public final class ServerCalls {
   }
 
   /** The catalog's server name. */
+  public List<ScheduleRecord> schedules() {
+    return ask(catalogServer(), new Command.ListSchedules(), Reply.Schedules.class).schedules();
+  }
+
   String catalogServer() {
     return catalog().servers(Role.CATALOG).stream()
         .map(ServerRecord::name)

@@ -40,6 +40,7 @@ final class MemoryServer {
   final Map<String, Reply.SpoolFacts> spools = new HashMap<>();
   final Map<String, Reply.ChainFacts> chains = new HashMap<>();
   final Map<String, String> damages = new HashMap<>();
+  final Map<String, Reply.RetentionFacts> retentions = new HashMap<>();
   final Set<String> written = new TreeSet<>();
   boolean stuck;
 
@@ -422,7 +423,8 @@ final class MemoryServer {
                         Optional.empty(),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
-                        deleted(volume.volume())))))
+                        deleted(volume.volume()),
+                        retentions.getOrDefault(volume.volume(), Reply.RetentionFacts.NONE)))))
         .toList();
   }
 

@@ -173,6 +173,12 @@ public final class MemoryServers implements Servers {
     server("a0").damages.put(volume, found);
   }
 
+  /** The automatic schedule of a0 applies the volume's policy from then on. */
+  public synchronized void retainFrom(String volume, Instant from) {
+    var facts = new Reply.RetentionFacts(Optional.empty(), Optional.of(from), Optional.empty());
+    server("a0").retentions.put(volume, facts);
+  }
+
   /** The archive's facts about the diffs of a volume. */
   public synchronized void chain(String volume, boolean imageComing) {
     Reply.ChainFacts facts =

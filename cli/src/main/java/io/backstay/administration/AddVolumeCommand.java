@@ -2,6 +2,7 @@ package io.backstay.administration;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.command.RetentionSurvey;
 import io.backstay.command.RunStarter;
 import io.backstay.command.ServerPath;
 import io.backstay.command.ShellCommand;
@@ -208,9 +209,13 @@ public final class AddVolumeCommand extends ShellCommand {
       throw new IllegalArgumentException("--log is for a single volume: each needs its own log");
     GroupFile group = shell.group();
     List<AddVolume.Input> inputs = volumes.stream().map(one -> input(group, wanted, one)).toList();
-    if (inputs.size() > 1 || !devices.isEmpty()) return new AddVolumes(shell, group).add(inputs);
-    AddVolume.Input input = inputs.getFirst();
-    return RunStarter.start(shell, input, RunStarter.Stay.FOLLOW, AddVolumeCommand::text);
+    int exit =
+        inputs.size() > 1 || !devices.isEmpty()
+            ? new AddVolumes(shell, group).add(inputs)
+            : RunStarter.start(
+                shell, inputs.getFirst(), RunStarter.Stay.FOLLOW, AddVolumeCommand::text);
+    RetentionSurvey.tell(shell, volumes.stream().map(NewVolume::name).toList());
+    return exit;
   }
 
   private AddVolume.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {

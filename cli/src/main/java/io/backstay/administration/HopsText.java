@@ -107,7 +107,8 @@ final class HopsText {
             .map(bytes -> ", %s in total".formatted(Quantity.bytes(bytes)))
             .orElse("")
         + ", updated by "
-        + String.join(", ", archive.fedBy());
+        + String.join(", ", archive.fedBy())
+        + archive.retention().map(its -> "; " + Quantity.times(its.words())).orElse("");
   }
 
   private static String chain(Hops.Chain chain) {

@@ -68,25 +68,45 @@ public final class RunStarter {
    */
   public int run(RunInput input, Stay stay, Function<ObjectNode, String> text)
       throws IOException, InterruptedException, RefusedException {
-    new Approval(shell, group, connection).permitPaths(input);
-    Started started = connection.runs(group).start(input);
+    Started started = begin(input);
     RunKey run = started.run();
-    if (input.needsGrant()) approve(run, input);
-    String how =
-        switch (started.how()) {
-          case STARTED -> "started";
-          case ATTACHED -> "is running already; attached to it";
-        };
     if (stay == Stay.DETACH) {
       output.object(
           new Detached(run.workflowId(), run.runId(), "RUNNING", started.how().name()),
           () ->
               "%s %s (run %s); follow it: backstay run wait %s"
-                  .formatted(run.workflowId(), how, run.runId(), run.workflowId()));
+                  .formatted(run.workflowId(), how(started), run.runId(), run.workflowId()));
       return 0;
     }
-    output.say("backstay: %s %s (run %s)".formatted(run.workflowId(), how, run.runId()));
+    announce(started);
     return follow(started, text);
+  }
+
+  /** Like {@link #run}, but returns the result instead of printing it. */
+  public ObjectNode complete(RunInput input)
+      throws IOException, InterruptedException, RefusedException {
+    Started started = begin(input);
+    announce(started);
+    return result(started);
+  }
+
+  private Started begin(RunInput input) throws IOException, InterruptedException, RefusedException {
+    new Approval(shell, group, connection).permitPaths(input);
+    Started started = connection.runs(group).start(input);
+    if (input.needsGrant()) approve(started.run(), input);
+    return started;
+  }
+
+  private void announce(Started started) {
+    RunKey run = started.run();
+    output.say("backstay: %s %s (run %s)".formatted(run.workflowId(), how(started), run.runId()));
+  }
+
+  private static String how(Started started) {
+    return switch (started.how()) {
+      case STARTED -> "started";
+      case ATTACHED -> "is running already; attached to it";
+    };
   }
 
   /** A person who starts a run that destroys data has already agreed to that. */
@@ -108,12 +128,15 @@ public final class RunStarter {
   /** Follows a run to its end and prints its result. */
   public int follow(Started started, Function<ObjectNode, String> text)
       throws IOException, InterruptedException, RefusedException {
+    ObjectNode answer = result(started);
+    output.object(answer, () -> text.apply(answer));
+    return 0;
+  }
+
+  private ObjectNode result(Started started)
+      throws IOException, InterruptedException, RefusedException {
     Outcome outcome = outcome(started);
-    if (outcome instanceof Outcome.Completed completed) {
-      ObjectNode answer = answer(completed);
-      output.object(answer, () -> text.apply(answer));
-      return 0;
-    }
+    if (outcome instanceof Outcome.Completed completed) return answer(completed);
     throw new RefusedException(refusal(outcome));
   }
 

@@ -7,6 +7,7 @@ import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.Lateness;
+import io.backstay.policy.RetentionSchedules;
 import io.backstay.policy.Turns;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.Quantity;
@@ -162,6 +163,8 @@ final class ListSchedules extends ShellCommand {
   private static String run(Row row) {
     StringBuilder words = new StringBuilder(row.run);
     if (row.with.containsKey("to")) words.append(" to ").append(row.with.get("to"));
+    if (row.with.containsKey("archive")) words.append(" at ").append(row.with.get("archive"));
+    if (row.with.containsKey(RetentionSchedules.AUTOMATIC)) words.append(", by 'retain set'");
     if (row.with.containsKey("rateLimit")) words.append(" at ").append(row.with.get("rateLimit"));
     if (row.with.containsKey("merge")) words.append(", merged");
     if (row.atOnce != Turns.AT_ONCE_DEFAULT) words.append(", %d at once".formatted(row.atOnce));

@@ -2,7 +2,6 @@ package io.backstay.run;
 
 import io.backstay.command.AtOnce;
 import io.backstay.command.GroupConnection;
-import io.backstay.command.SharedRetentions;
 import io.backstay.command.Shell;
 import io.backstay.command.ShellCommand;
 import io.backstay.group.GroupFile;
@@ -20,6 +19,7 @@ import io.backstay.terminal.Table;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
 import io.backstay.workflow.Grants;
+import io.backstay.workflow.SharedRetentions;
 import io.backstay.workflow.Span;
 import java.io.IOException;
 import java.time.Duration;

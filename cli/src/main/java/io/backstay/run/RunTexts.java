@@ -22,6 +22,7 @@ import io.backstay.point.PrimaryCommands;
 import io.backstay.point.ReplicateCommand;
 import io.backstay.point.RestoreCommand;
 import io.backstay.point.RetainCommand;
+import io.backstay.point.SetRetentionCommand;
 import io.backstay.point.SnapshotCommands;
 import io.backstay.point.SynchronizeCommand;
 import io.backstay.point.VerifyCommand;
@@ -63,7 +64,7 @@ final class RunTexts {
       case "RestoreDrill" -> RestoreDrills.text(result);
       case "RestoreSource" -> InPlaceRestore.text(result);
       case "Retain" -> RetainCommand.text(result);
-      case "SetRetention" -> RetainCommand.Set.text(result);
+      case "SetRetention" -> SetRetentionCommand.text(result);
       case "SetVolume" -> SetVolumeCommand.text(result);
       case "Snapshot" -> SnapshotCommands.Take.text(result);
       case "SwitchTarget" -> TargetCommands.Set.text(result);

@@ -1,5 +1,6 @@
 package io.backstay.status;
 
+import io.backstay.diagnosis.CopyRetention;
 import io.backstay.status.StatusReport.Newest;
 import io.backstay.status.StatusReport.State;
 import io.backstay.wire.Reply;
@@ -127,6 +128,7 @@ public record Hops(
    * @param chain present for a logged volume
    * @param storedBytes disk space of its images and diffs; empty if it did not answer
    * @param fedBy source of new points, in words: the log, schedules, manual runs
+   * @param retention empty if the archive or the catalog did not answer
    */
   public record AtArchive(
       String server,
@@ -139,7 +141,8 @@ public record Hops(
       long behindBytes,
       Optional<Chain> chain,
       Optional<Long> storedBytes,
-      List<String> fedBy) {
+      List<String> fedBy,
+      Optional<CopyRetention> retention) {
     /** A diff is missing there, and no proxy that answered has one for this archive. */
     boolean isStuck() {
       return behindDiffs == 0 && chain.flatMap(Chain::missing).isPresent();

@@ -78,6 +78,7 @@ public final class Survey {
   private List<ServerRecord> elsewhere = List.of();
 
   private volatile List<ScheduleRecord> schedules = List.of();
+  private volatile boolean areSchedulesKnown;
   private final List<OperationReport> proofs = new ArrayList<>();
   private boolean isOver;
 
@@ -126,7 +127,7 @@ public final class Survey {
             volumes,
             confirmations.all(),
             now,
-            new Lateness(schedules, Lateness.verified(proofs)),
+            new Lateness(schedules, Lateness.verified(proofs), areSchedulesKnown),
             known.map(Placement::of).orElse(Placement.NONE));
     facts.keySet().forEach(name -> confirmations.confirmed(name, now));
     confirmations.write();
@@ -254,7 +255,10 @@ public final class Survey {
       CatalogView view = asked.catalog();
       note(() -> known = Optional.of(view));
       List<ScheduleRecord> all = new CatalogSchedules(asked).all();
-      note(() -> schedules = all);
+      note(() -> {
+        schedules = all;
+        areSchedulesKnown = true;
+      });
     } catch (IOException | RefusedException e) {
       note(() -> troubles.put(group.catalog().name(), String.valueOf(e.getMessage())));
     } catch (InterruptedException e) {

@@ -1,5 +1,6 @@
 package io.backstay.status;
 
+import io.backstay.diagnosis.CopyRetention;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -132,7 +133,11 @@ final class VolumeView {
         waiting.stream().mapToLong(Hops.Delivery::bytes).sum(),
         chain.map(Hops.Chain::of),
         archive(server).flatMap(Reply.ArchiveFacts::storedBytes),
-        fedBy(server));
+        fedBy(server),
+        facts(server)
+            .filter(_ -> heard.lateness().isKnown())
+            .map(its ->
+                CopyRetention.of(record, server, its.retention(), heard.lateness().schedules())));
   }
 
   private List<String> fedBy(String server) {

@@ -3,6 +3,7 @@ package io.backstay.vm;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.command.CommandRunner;
 import io.backstay.command.GroupConnection;
+import io.backstay.command.RetentionSurvey;
 import io.backstay.command.RunStarter;
 import io.backstay.command.Shell;
 import io.backstay.command.ShellCommand;
@@ -247,6 +248,7 @@ public final class VmCommands {
                           interval == null
                               ? "next: backstay backup full " + all
                               : "backed up every " + interval));
+      RetentionSurvey.tell(shell, volumes);
       return 0;
     }
 

@@ -67,7 +67,8 @@ class StatusTextTest {
                 4096,
                 Optional.of(chain),
                 archive == State.UP ? Optional.of(3L << 30) : Optional.empty(),
-                List.of("the log"))),
+                List.of("the log"),
+                Optional.empty())),
         List.of(
             new Hops.AtArchive(
                 "a1",
@@ -80,7 +81,8 @@ class StatusTextTest {
                 0,
                 Optional.empty(),
                 Optional.of(2L << 30),
-                List.of("schedule offsite, every 1h"))));
+                List.of("schedule offsite, every 1h"),
+                Optional.empty())));
   }
 
   private static Problem problem(String found) {

@@ -356,6 +356,23 @@ class CommandsTest {
     assertThat(group.backstay("policy", "list").fitting("policy-list")).isEmpty();
     assertThat(group.backstay("policy", "remove", "disks").exit()).isEqualTo(6);
     assertThat(group.backstay("retain", "disk1").exit()).as("no policy any more").isEqualTo(4);
+
+    // Rule G4: a policy of its own needs no second command, and gets only one schedule.
+    for (String days : List.of("14", "7")) {
+      JsonNode set =
+          group.backstay("retain", "set", "disk1", "--keep-daily", days).fitting("retain-set");
+      assertThat(set.at("/retention/schedule").asText()).isEqualTo("retain-a0");
+      assertThat(set.at("/retention/formerUntil").isTextual()).isTrue();
+      assertThat(set.at("/preview/kept").asLong()).isEqualTo(1);
+      assertThat(set.path("firstRun").isTextual()).isTrue();
+    }
+    assertThat(
+            group.backstay("schedule", "list").fitting("schedule-list").at("/0/next").isTextual())
+        .as("Temporal has accepted the schedule")
+        .isTrue();
+    group.backstay("schedule", "remove", "retain-a0").fitting("schedule-change");
+    assertThat(group.backstay("schedule", "list").fitting("schedule-list")).isEmpty();
+    group.backstay("retain", "set", "disk1", "--keep-all").fitting("retain-set");
     group.backstay("volume", "clear", "disk1", "--yes").fitting("volume-clear");
   }
 

@@ -330,7 +330,8 @@ public final class ArchiveService implements RoleService {
                 answers.storedBytes(volume),
                 KnownDamage.proven(volume),
                 known.ofNewPoints(volume),
-                answers.deleted(volume))));
+                answers.deleted(volume),
+                volume.retentionFacts(parts.time().now()))));
   }
 
   /** Receives an image or diffs, or sends a point to the volume's storage. */
@@ -339,7 +340,7 @@ public final class ArchiveService implements RoleService {
       throws RefusedException, IOException, InterruptedException {
     switch (opening) {
       case Message.OpenImage open -> {
-        intakes.take(channel, open, operations.kindsRunning(open.volume()));
+        intakes.take(channel, open);
         histories.tidy(open.volume());
       }
       case Message.OpenWdiffs open -> diffs.take(channel, open);

@@ -10,8 +10,10 @@ import io.backstay.model.Session;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.volume.Ledger;
+import io.backstay.volume.LedgerEntry;
 import io.backstay.volume.StateTable;
 import io.backstay.volume.VolumeMetadata;
+import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -36,6 +38,7 @@ import java.util.function.Predicate;
  * @param sessions of a logged volume's log (rule M2)
  * @param retention policy for the removal of points; empty if all points stay (rule T1)
  * @param policies replaced and shared policies, and when the policy was last set
+ * @param checks known damage, and the last comparison with the source
  * @param deletion present in a volume that was cleared; it counts only after the volume was put
  *     aside, see {@link #isDeleted}
  * @param deletedPoints points that an operator deleted, by gid. Nobody sees them any more, and
@@ -55,6 +58,7 @@ public record ArchiveVolume(
     Ledger ledger,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> retention,
     PolicyHistory policies,
+    CheckResults checks,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Deletion> deletion,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<Long, Deletion> deletedPoints)
     implements VolumeMetadata<ArchiveVolume> {
@@ -105,6 +109,7 @@ public record ArchiveVolume(
     sessions = sessions == null ? FollowedSessions.NONE : sessions;
     Objects.requireNonNull(ledger, "ledger");
     policies = policies == null ? PolicyHistory.in(ledger, retention) : policies;
+    checks = checks == null ? CheckResults.in(ledger) : checks;
     if ((state == State.CLEAR) != record.isEmpty()
         || (state == State.ARCHIVED) == images.isEmpty()) {
       throw new IllegalArgumentException(
@@ -128,6 +133,7 @@ public record ArchiveVolume(
         Ledger.EMPTY,
         Optional.empty(),
         PolicyHistory.NONE,
+        CheckResults.NONE,
         Optional.empty(),
         Map.of());
   }
@@ -156,6 +162,11 @@ public record ArchiveVolume(
   @Override
   public ArchiveVolume with(Ledger newLedger) {
     return change(its -> its.ledger = newLedger);
+  }
+
+  @Override
+  public ArchiveVolume ended(LedgerEntry entry, Instant now) {
+    return VolumeMetadata.super.ended(entry, now).change(its -> its.checks = checks.after(entry));
   }
 
   /** Operations that still run continue under the former name. */
@@ -219,6 +230,7 @@ public record ArchiveVolume(
         ledger,
         Optional.empty(),
         PolicyHistory.NONE,
+        CheckResults.NONE,
         Optional.empty(),
         Map.of());
   }
@@ -317,6 +329,13 @@ public record ArchiveVolume(
     });
   }
 
+  public Reply.RetentionFacts retentionFacts(Instant now) {
+    return new Reply.RetentionFacts(
+        retention,
+        policies.automaticFrom(),
+        policies.waiting(now).stream().map(PolicyHistory.Replaced::until).max(Instant::compareTo));
+  }
+
   /** Records that a run uses this shared policy. No change if the volume has its own. */
   public ArchiveVolume sharing(RetentionPolicy policy, Instant now) {
     if (retention.isPresent()) return this;
@@ -381,6 +400,7 @@ public record ArchiveVolume(
     private Ledger ledger;
     private Optional<RetentionPolicy> retention;
     private PolicyHistory policies;
+    private CheckResults checks;
     private Optional<Deletion> deletion;
     private Map<Long, Deletion> deletedPoints;
 
@@ -398,6 +418,7 @@ public record ArchiveVolume(
       ledger = from.ledger;
       retention = from.retention;
       policies = from.policies;
+      checks = from.checks;
       deletion = from.deletion;
       deletedPoints = from.deletedPoints;
     }
@@ -417,6 +438,7 @@ public record ArchiveVolume(
           ledger,
           retention,
           policies,
+          checks,
           deletion,
           deletedPoints);
     }

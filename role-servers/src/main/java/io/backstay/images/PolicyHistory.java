@@ -26,17 +26,23 @@ import java.util.Optional;
  *
  * @param lastSet when an operator last set the volume's own policy. This acknowledges every rewrite
  *     before that time (rule U14)
+ * @param automaticFrom from then on, the automatic schedule applies the volume's own policy (rule
+ *     G4). Empty for a policy that an older build stored, so an upgrade removes no point
  * @param shared the shared policy of the last retention run; empty if the volume has its own
  * @param replaced newest first; may include some whose time is over
  */
 public record PolicyHistory(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lastSet,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> automaticFrom,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> shared,
     List<Replaced> replaced) {
   public static final PolicyHistory NONE =
-      new PolicyHistory(Optional.empty(), Optional.empty(), List.of());
+      new PolicyHistory(Optional.empty(), Optional.empty(), Optional.empty(), List.of());
 
   private static final Duration WAIT = Duration.ofDays(7);
+
+  /** Just under a day, so that policies set within an hour of the schedule share its first run. */
+  private static final Duration FIRST_RUN_AFTER = Duration.ofHours(23);
 
   static final int REPLACED_MAX = 8;
 
@@ -59,8 +65,10 @@ public record PolicyHistory(
   PolicyHistory set(Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
     Optional<RetentionPolicy> before = from.or(() -> shared);
     boolean isFirst = before.isEmpty() && lastSet.isEmpty();
+    Instant first = now.plus(FIRST_RUN_AFTER);
     return new PolicyHistory(
         Optional.of(now),
+        to.map(_ -> automaticFrom.filter(first::isAfter).orElse(first)),
         to.isPresent() ? Optional.empty() : shared,
         isFirst || before.equals(to) ? replaced : replacing(before, now));
   }
@@ -72,7 +80,10 @@ public record PolicyHistory(
   PolicyHistory sharing(RetentionPolicy policy, Instant now) {
     if (shared.equals(Optional.of(policy))) return this;
     return new PolicyHistory(
-        lastSet, Optional.of(policy), shared.isEmpty() ? replaced : replacing(shared, now));
+        lastSet,
+        automaticFrom,
+        Optional.of(policy),
+        shared.isEmpty() ? replaced : replacing(shared, now));
   }
 
   /**
@@ -113,7 +124,7 @@ public record PolicyHistory(
         if (shared.isPresent()) history = history.sharing(shared.get(), entry.changed());
       }
     }
-    return history;
+    return new PolicyHistory(history.lastSet, Optional.empty(), history.shared, history.replaced);
   }
 
   /** The signature is not checked: a remembered policy can only keep more points. */

@@ -23,7 +23,6 @@ import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import java.io.IOException;
-import java.util.Collection;
 import java.util.Optional;
 
 /**
@@ -61,14 +60,14 @@ public final class Intakes {
   }
 
   /** The whole conversation, from {@code OpenImage} to {@code Committed}. */
-  public void take(Channel channel, Message.OpenImage open, Collection<OperationKind> running)
+  public void take(Channel channel, Message.OpenImage open)
       throws RefusedException, IOException, InterruptedException {
     authorise(channel.peer(), open);
     fence(open);
     active.begin(channel, open, () -> requireCurrent(open));
     Message end;
     try {
-      end = receive(channel, open, running);
+      end = receive(channel, open);
     } catch (NoSpaceException e) {
       throw new RefusedException(
           Refusal.of(RefusalCode.NO_SPACE, "the archive has no space left")
@@ -145,8 +144,7 @@ public final class Intakes {
   }
 
   /** Returns the last message, which is not sent yet. */
-  private Message receive(
-      Channel channel, Message.OpenImage open, Collection<OperationKind> running)
+  private Message receive(Channel channel, Message.OpenImage open)
       throws RefusedException, IOException, InterruptedException {
     ArchiveVolume volume = store.get(open.volume());
     Optional<Image> known = volume.sentBy(open.operation());
@@ -157,7 +155,14 @@ public final class Intakes {
     boolean compares = open.comparison().isPresent();
     OperationKind kind = compares ? OperationKind.HASH_BACKUP : OperationKind.FULL_BACKUP;
     if (compares && volume.images().isEmpty()) throw BridgeIntake.needsFullBackup(open);
-    ArchiveVolume.TABLE.admit(open.volume(), volume.state(), kind, running);
+    // Under the lock of the metadata: an operation that starts now either sees this transfer, or is
+    // in the ledger already.
+    store.change(
+        open.volume(),
+        now -> {
+          ArchiveVolume.TABLE.admit(open.volume(), now.state(), kind, now.ledger().kindsRunning());
+          return now;
+        });
     if (open.origin().isPresent()) requireOpen(volume, open);
     return compares
         ? bridges.receive(channel, open)

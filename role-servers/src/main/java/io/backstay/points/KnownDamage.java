@@ -3,45 +3,41 @@ package io.backstay.points;
 import io.backstay.history.KeptDiff;
 import io.backstay.history.LeftOutDiff;
 import io.backstay.images.ArchiveVolume;
+import io.backstay.images.CheckResults;
 import io.backstay.model.Heal;
-import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.model.RestoreDrill;
 import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
-import io.backstay.model.WorkResult;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
  * The known damage of a volume's data at this archive, from the results of operations (rules P13
- * and P19). The ledger keeps them for 30 days.
+ * and P19).
  */
 public record KnownDamage(String archive, PointImages points, VolumeHistories histories) {
   /** Time of the newest point that was proven; empty if damage was found since. */
   public static Optional<Instant> proven(ArchiveVolume volume) {
-    for (LedgerEntry entry : ofThisVolume(volume)) {
-      if (isDoubt(entry)) return Optional.empty();
-      if (entry.result().orElse(null) instanceof WorkResult.SourceVerified done && done.proven())
-        return Optional.of(done.time());
-    }
-    return Optional.empty();
+    return volume.checks().proven();
   }
 
-  /** Whether damage was found in any point, perhaps an old one, and not healed. */
+  /**
+   * Whether damage was found lately in any point, perhaps an old one, and not healed. Replication
+   * avoids old points for as long as the ledger has that operation. If it meets the damage later,
+   * that counts as a new discovery.
+   */
   public static boolean isKnown(ArchiveVolume volume) {
-    return isBeyondHealing(volume) || newest(volume).isPresent();
+    return isBeyondHealing(volume)
+        || newest(volume).filter(volume.ledger().entries()::contains).isPresent();
   }
 
   /** Whether the last heal left damaged data, because no archive has the right ones. */
@@ -49,7 +45,7 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
     return ofThisVolume(volume).stream()
         .filter(entry -> entry.work() instanceof Heal)
         .findFirst()
-        .filter(KnownDamage::isDoubt)
+        .filter(CheckResults::isDoubt)
         .isPresent();
   }
 
@@ -156,7 +152,7 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
 
   /** Whether the damage was found in a point with an older image than that of the newest point. */
   private boolean isOfAnOlderImage(ArchiveVolume volume, LedgerEntry doubt) throws IOException {
-    OptionalLong gid = gid(doubt.work());
+    OptionalLong gid = CheckResults.gid(doubt.work());
     if (gid.isEmpty()) return false;
     RestorablePoints all = points.of(volume);
     Optional<Long> image = all.image(gid.getAsLong());
@@ -164,40 +160,9 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
     return image.isPresent() && ofNewest.isPresent() && image.get() < ofNewest.get();
   }
 
-  /**
-   * The last operation that found damage, unless a later one found the same data right. A check of
-   * one point says nothing about other points. A heal already knew the results of earlier
-   * operations: if it left damage, no archive has the right data, and only the newest points can be
-   * proven against the source.
-   */
+  /** The last operation that found damage, unless a later one found the same data intact. */
   private static Optional<LedgerEntry> newest(ArchiveVolume volume) {
-    Set<OptionalLong> right = new HashSet<>();
-    for (LedgerEntry entry : ofThisVolume(volume)) {
-      if (isDoubt(entry) && !right.contains(gid(entry.work()))) return Optional.of(entry);
-      if (entry.work() instanceof Heal && (isDoubt(entry) || entry.state() == State.DONE))
-        return Optional.empty();
-      if (entry.state() != State.DONE) continue;
-      if (entry.result().orElse(null) instanceof WorkResult.SourceVerified its && its.proven())
-        right.add(OptionalLong.empty());
-      else if (gid(entry.work()).isPresent()) right.add(gid(entry.work()));
-    }
-    return Optional.empty();
-  }
-
-  /** The gid of the point, if the work reads a whole point. */
-  private static OptionalLong gid(Work work) {
-    return switch (work) {
-      case Work.Verify verify -> OptionalLong.of(verify.gid());
-      case Work.Restore restore -> OptionalLong.of(restore.gid());
-      case RestoreDrill drill -> OptionalLong.of(drill.gid());
-      default -> OptionalLong.empty();
-    };
-  }
-
-  private static boolean isDoubt(LedgerEntry entry) {
-    Optional<RefusalCode> code = entry.refusal().map(Refusal::code);
-    return code.equals(Optional.of(RefusalCode.CORRUPT))
-        || code.equals(Optional.of(RefusalCode.VERIFICATION_FAILED));
+    return volume.checks().doubts().stream().findFirst();
   }
 
   /** The stored data match their checksums, but the source has different data. */

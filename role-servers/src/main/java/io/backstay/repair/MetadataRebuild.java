@@ -4,6 +4,7 @@ import io.backstay.history.DiffStore;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.ArchiveVolume.State;
+import io.backstay.images.CheckResults;
 import io.backstay.images.FollowedSessions;
 import io.backstay.images.Image;
 import io.backstay.images.ImageFiles;
@@ -77,6 +78,7 @@ public final class MetadataRebuild {
             Ledger.EMPTY,
             Optional.empty(),
             PolicyHistory.NONE,
+            CheckResults.NONE,
             Optional.empty(),
             Map.of());
     return new Found(metadata, left);

@@ -1,5 +1,6 @@
 package io.backstay.volume;
 
+import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -74,7 +75,8 @@ public record Ledger(
 
   /**
    * Replaces the entry, or adds it as the newest one. Removes entries that ended more than 30 days
-   * ago, and the oldest backups and operations that may be repeated.
+   * ago, and the oldest backups and operations that may be repeated. The last successful
+   * verification always stays, because it shows whether a schedule is late (rule S3).
    */
   Ledger with(LedgerEntry entry, Instant now) {
     List<LedgerEntry> next = new ArrayList<>();
@@ -85,11 +87,13 @@ public record Ledger(
     int backups = 0;
     int drills = 0;
     int others = 0;
+    int proofs = 0;
     for (LedgerEntry old : entries) {
       if (old.operation().equals(entry.operation())) next.add(entry);
       else if (isLive(old)) next.add(old);
       else if (isDrill(old) && ++drills > DRILLS_MAX) continue;
       else if (isDrill(old)) next.add(old);
+      else if (isProof(old) && ++proofs == 1) next.add(old);
       else if (old.work().kind().isRepeatable()
           && ++repeatable > (isCleared ? CLEARED_MAX : REPEATABLE_MAX)) continue;
       else if (isBackup(old) && ++backups > (isCleared ? CLEARED_MAX : BACKUPS_MAX)) continue;
@@ -100,6 +104,20 @@ public record Ledger(
 
   private static boolean isBackup(LedgerEntry entry) {
     return entry.work() instanceof Work.FullBackup || entry.work() instanceof Work.HashBackup;
+  }
+
+  /** The kinds of the operations that are running. */
+  public List<OperationKind> kindsRunning() {
+    return entries.stream()
+        .filter(entry -> entry.state() == State.RUNNING)
+        .map(entry -> entry.work().kind())
+        .toList();
+  }
+
+  private static boolean isProof(LedgerEntry entry) {
+    WorkResult result = entry.result().orElse(null);
+    return result instanceof WorkResult.Verified
+        || result instanceof WorkResult.SourceVerified its && its.proven();
   }
 
   private static boolean isDrill(LedgerEntry entry) {

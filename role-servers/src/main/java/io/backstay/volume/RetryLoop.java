@@ -172,7 +172,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         live.volume(),
         before -> {
           M after = conclusion.effect().on(before);
-          return after.with(after.ledger().with(done, time.now()));
+          return after.ended(done, time.now());
         });
     LOG.info("{} is done: {}", live.operation(), conclusion.result());
     conclusion.cleanup().run();
@@ -226,7 +226,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         volume,
         before -> {
           M after = role.givenUp(before, ended);
-          return after.with(after.ledger().with(ended, time.now()));
+          return after.ended(ended, time.now());
         });
   }
 

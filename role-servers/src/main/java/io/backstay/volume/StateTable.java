@@ -49,6 +49,15 @@ public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
     String attempted = "%s of %s".formatted(operation.word(), volume);
     Optional<OperationKind> other =
         running.stream().filter(kind -> !Exclusion.mayRunBeside(operation, kind)).findFirst();
+    // Retention runs unattended every day, so it neither fails nor makes others fail (rule G4).
+    if (other.isPresent()
+        && (operation == OperationKind.RETAIN || other.get() == OperationKind.RETAIN))
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.BUSY,
+                  "%s of %s has to end first".formatted(other.get().word(), volume))
+              .attempted(attempted)
+              .next("wait: the run continues by itself"));
     if (other.isPresent()) {
       throw new RefusedException(
           Refusal.of(

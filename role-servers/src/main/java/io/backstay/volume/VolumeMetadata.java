@@ -2,6 +2,7 @@ package io.backstay.volume;
 
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Signed;
+import java.time.Instant;
 import java.util.Optional;
 
 /**
@@ -25,6 +26,14 @@ public interface VolumeMetadata<M extends VolumeMetadata<M>> {
   Ledger ledger();
 
   M with(Ledger ledger);
+
+  /**
+   * Records the end of an operation. A role overrides this to keep what it needs for longer than
+   * the ledger does (rule G11).
+   */
+  default M ended(LedgerEntry entry, Instant now) {
+    return with(ledger().with(entry, now));
+  }
 
   /**
    * The same metadata with another name, for a volume that was put aside. Empty for roles that

@@ -49,6 +49,14 @@ class PolicyHistoryTest {
   }
 
   @Test
+  void settingAPolicyAgainDoesNotPostponeItsFirstRun() {
+    ArchiveVolume volume = NEW.keeping(last(2), day(0)).keeping(last(2), day(5));
+    assertThat(volume.policies().automaticFrom()).contains(day(1).minus(Duration.ofHours(1)));
+    assertThat(volume.policies().replaced()).isEmpty();
+    assertThat(volume.keeping(Optional.empty(), day(6)).policies().automaticFrom()).isEmpty();
+  }
+
+  @Test
   void twoSharedPoliciesForOneVolumeProtectEachOthersPoints() {
     ArchiveVolume volume = NEW;
     for (int day = 0; day < 100; day++)
@@ -77,7 +85,10 @@ class PolicyHistoryTest {
     assertThat(Cbor.read(Cbor.write(older), ArchiveVolume.class).with(Ledger.EMPTY).policies())
         .isEqualTo(
             new PolicyHistory(
-                Optional.of(day(20)), Optional.empty(), List.of(new Replaced(last(100), day(27)))));
+                Optional.of(day(20)),
+                Optional.empty(),
+                Optional.empty(),
+                List.of(new Replaced(last(100), day(27)))));
   }
 
   private static LedgerEntry set(Optional<RetentionPolicy> policy, Instant at) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
+import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
@@ -17,6 +18,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
@@ -148,6 +150,53 @@ class RetainTest {
     keepLastTwo();
     done("retain", new Work.Retain());
     assertThat(gids()).containsExactly(0L, 3L, 4L);
+  }
+
+  /** Rule G4. */
+  @Test
+  void aBackupWaitsForRetentionWhileRestoresWork() throws Exception {
+    group = new TwinGroup(FasterTime.by(20));
+    group.start();
+    byte[] content = group.addVolume(2 * MIB, 1);
+    for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
+    keepLastTwo();
+    group.whenDestroying(_ -> new Reply.Refused(Refusal.of(RefusalCode.STARTING, "not yet")));
+    group.archive.start("retain", 0, new Work.Retain());
+    group.storage.start("run/due", 10, group.backup());
+    assertThat(group.storage.awaitWaiting("run/due")).endsWith("retain of vol0 has to end first");
+    assertThat(group.restored("restore", 1, "/restore/1")).isEqualTo(content);
+    assertThatThrownBy(() -> group.archive.start("second", 0, new Work.Retain()))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.BUSY));
+
+    group.whenDestroying(_ -> new Reply.Done());
+    assertThat(group.storage.await("run/due").state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(gids()).containsExactly(0L, 3L, 4L, 5L);
+  }
+
+  /** Rule G11: retention and replication push other operations out of the ledger. */
+  @Test
+  void knownDamageAndTheLastVerificationOutliveTheLedger() throws Exception {
+    group = new TwinGroup();
+    group.start();
+    group.addVolume(2 * MIB, 1);
+    group.backUp("run/full", 2);
+    keepLastTwo();
+    done("intact", new Work.Verify(0, 0));
+    group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", MIB, 7);
+    group.archive.start("damaged", 0, new Work.Verify(0, 0));
+    assertThat(TwinGroup.refusal(group.archive.await("damaged")))
+        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+    for (int i = 0; i < 110; i++) done("retain/" + i, new Work.Retain());
+    group.archive.dieAndStart();
+
+    assertThatThrownBy(() -> group.archive.watch("damaged")).isInstanceOf(RefusedException.class);
+    assertThat(group.archive.watch("intact").state()).isEqualTo(OperationReport.State.DONE);
+    Reply volumes = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    assertThat(((Reply.Volumes) volumes).find("vol0").orElseThrow().troubles())
+        .extracting(ReportedProblem::kind)
+        .containsExactly(ReportedProblem.Kind.DAMAGED);
   }
 
   /** Rule U13: somebody may have meant another volume. */

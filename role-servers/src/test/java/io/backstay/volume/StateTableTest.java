@@ -41,11 +41,12 @@ class StateTableTest {
     for (OperationKind running : OperationKind.values()) {
       for (StateTable.Row<ArchiveVolume.State> row : ArchiveVolume.TABLE.rows()) {
         if (Exclusion.mayRunBeside(row.operation(), running)) continue;
+        boolean waits = List.of(row.operation(), running).contains(OperationKind.RETAIN);
+        RefusalCode code = waits ? RefusalCode.BUSY : RefusalCode.WRONG_STATE;
         assertThatThrownBy(
                 () -> ArchiveVolume.TABLE.admit("v", row.from(), row.operation(), List.of(running)))
             .isInstanceOfSatisfying(
-                RefusedException.class,
-                e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.WRONG_STATE))
+                RefusedException.class, e -> assertThat(e.refusal().code()).isEqualTo(code))
             .hasMessageContaining(running.word());
       }
     }

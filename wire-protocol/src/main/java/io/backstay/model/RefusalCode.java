@@ -18,6 +18,8 @@ public enum RefusalCode {
   FENCED(Advice.FENCED, 7),
   /** Another run has taken over the reservation; this run undoes nothing (rule K2). */
   SUPERSEDED(Advice.FENCED, 7),
+  /** Retention and another operation exclude each other; the later one waits (rule G4). */
+  BUSY(Advice.RETRY, 7),
   HELD(Advice.REFUSE, 7),
   /** The point is locked until a later time (rule T1). */
   LOCKED(Advice.REFUSE, 7),

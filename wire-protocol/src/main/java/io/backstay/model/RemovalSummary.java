@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /**
  * What a retention run, a merge or an apply would do with the points of a volume. Its size does not
- * depend on the number of points (rule G1).
+ * depend on the number of points.
  *
  * @param kept number of points that stay, on all pages
  * @param removed number of points that are removed, on all pages

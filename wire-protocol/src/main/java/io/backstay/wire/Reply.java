@@ -12,6 +12,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.Reservation;
+import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
@@ -148,6 +149,10 @@ public sealed interface Reply {
     public Optional<ChainFacts> chain() {
       return archive.flatMap(ArchiveFacts::chain);
     }
+
+    public RetentionFacts retention() {
+      return archive.map(ArchiveFacts::retention).orElse(RetentionFacts.NONE);
+    }
   }
 
   /**
@@ -166,19 +171,37 @@ public sealed interface Reply {
       Optional<Long> storedBytes,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Deleted> deleted) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Deleted> deleted,
+      RetentionFacts retention) {
     /** For an archive without known damage. */
     public ArchiveFacts(
         Optional<Point> newest,
         Optional<ChainFacts> chain,
         Optional<Long> storedBytes,
         Optional<Instant> proven) {
-      this(newest, chain, storedBytes, proven, Optional.empty(), List.of());
+      this(newest, chain, storedBytes, proven, Optional.empty(), List.of(), RetentionFacts.NONE);
     }
 
     public ArchiveFacts {
+      retention = retention == null ? RetentionFacts.NONE : retention;
       deleted = deleted == null ? List.of() : List.copyOf(deleted);
     }
+  }
+
+  /**
+   * The retention of a volume at an archive.
+   *
+   * @param policy the volume's own one
+   * @param automaticFrom from then on, the archive's automatic schedule applies it (rule G4)
+   * @param formerUntil until then, a replaced policy still keeps its points (rule U13)
+   */
+  @JsonInclude(JsonInclude.Include.NON_EMPTY)
+  record RetentionFacts(
+      Optional<RetentionPolicy> policy,
+      Optional<Instant> automaticFrom,
+      Optional<Instant> formerUntil) {
+    public static final RetentionFacts NONE =
+        new RetentionFacts(Optional.empty(), Optional.empty(), Optional.empty());
   }
 
   /**

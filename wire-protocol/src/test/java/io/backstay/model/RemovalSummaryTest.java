@@ -14,7 +14,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The preview of a removal does not grow with the number of points (rule G1). */
+/** The preview of a removal does not grow with the number of points. */
 class RemovalSummaryTest {
   /** Can be read only once. */
   private static Iterable<RemovalDecision> points(long count, LongPredicate stays) {

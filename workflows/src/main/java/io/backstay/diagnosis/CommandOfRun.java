@@ -12,6 +12,7 @@ import io.backstay.workflow.Restore;
 import io.backstay.workflow.RestoreDrill;
 import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.RunInput;
+import io.backstay.workflow.SetRetention;
 import io.backstay.workflow.SetVolume;
 import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
@@ -63,6 +64,12 @@ final class CommandOfRun {
               "restore %s%s%s"
                   .formatted(
                       its.volume(), option("--to", its.to()), option("--archive", its.archive()));
+          case SetRetention.Input its ->
+              "retain set %s%s %s"
+                  .formatted(
+                      its.volume(),
+                      option("--archive", its.archive()),
+                      CopyRetention.options(its.policy()));
           case Snapshot.Input its -> "snapshot take " + its.volume();
           case RestoreDrill.Input its -> "drill restore --volume " + its.volume();
           case VerifyRestore.Input its -> "verify " + its.volume();

@@ -85,6 +85,8 @@ public record Problem(
     SCHEDULE_LATE(false),
     /** The schedule does nothing for some of its volumes. */
     SCHEDULE_IDLE(false),
+    /** A copy has a retention policy, but no schedule applies it (rule G4). */
+    RETENTION_UNSCHEDULED(false),
     /** A run does not continue by itself. */
     RUN_STUCK(false),
     /** Somebody paused a run in Temporal. */

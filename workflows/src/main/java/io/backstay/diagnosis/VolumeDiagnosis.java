@@ -4,9 +4,11 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
+import io.backstay.policy.RetentionSchedules;
 import io.backstay.recovery.Choice;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Conditions;
@@ -24,6 +26,7 @@ import io.backstay.workflow.Replicate;
 import io.backstay.workflow.Resize;
 import io.backstay.workflow.RestoreDrill;
 import io.backstay.workflow.RunInput;
+import io.backstay.workflow.SetRetention;
 import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.Synchronize;
 import io.backstay.workflow.VerifyRestore;
@@ -97,6 +100,9 @@ public final class VolumeDiagnosis {
               Subject.schedule(record.volume(), late.schedule()),
               late.what(),
               Remedy.harmless(Way.SEND_AGAIN, new Step.Run(renewal(late)))));
+    if (lateness.isKnown())
+      for (String archive : record.copies())
+        unscheduled(archive, lateness.schedules()).ifPresent(problems::add);
     placement.together(record).ifPresent(found -> problems.add(together(found)));
     return List.copyOf(problems);
   }
@@ -321,6 +327,29 @@ public final class VolumeDiagnosis {
       case "Snapshot" -> new Snapshot.Input(volume, null, null, null);
       default -> new FullBackup.Input(volume, null, archive);
     };
+  }
+
+  /**
+   * Only a person adds the schedule, because it removes points. While a rewrite pauses retention,
+   * the command is not offered: it would end the pause (rule U14).
+   */
+  private Optional<Problem> unscheduled(String archive, List<ScheduleRecord> schedules) {
+    return evidence
+        .at(archive)
+        .filter(facts -> facts.trouble(ReportedProblem.Kind.REWRITTEN).isEmpty())
+        .map(Reply.VolumeFacts::retention)
+        .filter(its -> its.policy().isPresent())
+        .filter(its -> new RetentionSchedules(schedules).of(record, archive, its).isEmpty())
+        .map(its ->
+            new Problem(
+                Kind.RETENTION_UNSCHEDULED,
+                Subject.volumeAt(record.volume(), archive),
+                "%s has a retention policy, but no schedule applies it, so old points are never removed"
+                    .formatted(archive),
+                Remedy.byHand(
+                    "check that you still want this policy: with --dry-run, the command lists what it would remove",
+                    new Step.Run(
+                        new SetRetention.Input(record.volume(), archive, its.policy().get())))));
   }
 
   private Problem together(Placement.Together found) {

@@ -29,6 +29,7 @@ import io.backstay.policy.ReplicatePlan;
 import io.backstay.policy.ResizePlan;
 import io.backstay.policy.RestorePlan;
 import io.backstay.policy.RestoreSourcePlan;
+import io.backstay.policy.RetentionSchedules;
 import io.backstay.policy.SetVolumePlan;
 import io.backstay.policy.SnapshotPlan;
 import io.backstay.policy.StandbyPlan;
@@ -77,9 +78,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -146,10 +147,8 @@ public final class Planner implements PlanActivities {
       CatalogView view = calls.catalog();
       Set<String> unsaved =
           input.run().equals(HashBackup.class.getSimpleName()) ? withoutPoint(view) : Set.of();
-      for (String volume :
-          ForEachPlan.matching(view, input.volumes(), input.among(view.volumes()))) {
-        Map<String, Object> fields = new TreeMap<>(input.with());
-        fields.put("volume", volume);
+      for (String volume : selected(view, input)) {
+        Map<String, Object> fields = input.fields(volume);
         // There is no point to compare with yet, for example after a volume was added.
         String other = unsaved.contains(volume) ? FullBackup.class.getSimpleName() : null;
         RunInput each = read(other == null ? type : RunType.named(other).orElseThrow(), fields);
@@ -174,6 +173,21 @@ public final class Planner implements PlanActivities {
           runs,
           Names.missing(input.volumes(), view.volumes().keySet()));
     });
+  }
+
+  private List<String> selected(CatalogView view, ForEachVolume.Input input)
+      throws RefusedException {
+    if (!RetentionSchedules.isAutomatic(input.run(), input.with()))
+      return ForEachPlan.matching(view, input.volumes(), input.among(view.volumes()));
+    String archive = input.with().get("archive").toString();
+    Pattern wanted = Names.matching(input.volumes());
+    List<ProtectionRecord> records =
+        view.volumes().values().stream()
+            .filter(one -> one.copies().contains(archive) && wanted.matcher(one.volume()).matches())
+            .toList();
+    if (records.isEmpty()) return List.of(); // For example, the archive was drained and removed.
+    Reply.Volumes there = calls.ask(archive, new Command.ListVolumes(), Reply.Volumes.class);
+    return new RetentionSchedules(calls.schedules()).due(archive, records, there, time.now());
   }
 
   /** Volumes without any point, according to their primary archives. */

@@ -42,6 +42,8 @@ public record IdleSchedule(
 
   /** All reasons; empty if the schedule works for each of its volumes. */
   public static List<IdleSchedule> of(ScheduleRecord schedule, CatalogView view) {
+    // It names no volumes, and has nothing to do for an archive without policies.
+    if (RetentionSchedules.isAutomatic(schedule.run(), schedule.with())) return List.of();
     String named = schedule.run().equals("Replicate") ? "to" : "archive";
     String archive =
         Optional.ofNullable(schedule.with().get(named)).map(Object::toString).orElse("");

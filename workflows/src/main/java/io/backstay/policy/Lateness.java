@@ -25,10 +25,12 @@ import java.util.Set;
  * at the archives, not by the list of runs. So it also works if no run was started.
  *
  * @param verified last successful verification, by archive and volume
+ * @param isKnown false if the schedules could not be read
  */
-public record Lateness(List<ScheduleRecord> schedules, Map<Copy, Instant> verified) {
-  /** For groups without schedules, or with unknown ones. */
-  public static final Lateness NONE = new Lateness(List.of(), Map.of());
+public record Lateness(
+    List<ScheduleRecord> schedules, Map<Copy, Instant> verified, boolean isKnown) {
+  /** For a group whose schedules are unknown. */
+  public static final Lateness NONE = new Lateness(List.of(), Map.of(), false);
 
   /** This many intervals may pass without a result. */
   private static final int INTERVALS_MAX = 2;
@@ -54,6 +56,10 @@ public record Lateness(List<ScheduleRecord> schedules, Map<Copy, Instant> verifi
    * @param archive the archive where it is too old
    */
   public record Late(String schedule, Instant due, String what, String run, String archive) {}
+
+  public Lateness(List<ScheduleRecord> schedules, Map<Copy, Instant> verified) {
+    this(schedules, verified, true);
+  }
 
   public Lateness {
     schedules = List.copyOf(schedules);

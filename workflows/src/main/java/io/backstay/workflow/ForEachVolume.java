@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.policy.RetentionSchedules;
 import io.temporal.workflow.QueryMethod;
 import io.temporal.workflow.SignalMethod;
 import io.temporal.workflow.WorkflowInterface;
@@ -99,6 +100,14 @@ public interface ForEachVolume extends Run {
           .filter(record -> record.copies().contains(to))
           .map(ProtectionRecord::volume)
           .collect(Collectors.toSet());
+    }
+
+    /** The input of the run for one volume. */
+    public Map<String, Object> fields(String volume) {
+      Map<String, Object> fields = new TreeMap<>(with);
+      fields.remove(RetentionSchedules.AUTOMATIC); // It only selects the volumes.
+      fields.put("volume", volume);
+      return fields;
     }
 
     /** All volumes together. */

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
@@ -158,9 +157,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
   }
 
   private void runOne(Each each) {
-    Map<String, Object> fields = new TreeMap<>(input.with());
-    fields.put("volume", each.volume());
-    runs.runOne(plan, each, fields);
+    runs.runOne(plan, each, input.fields(each.volume()));
     // The earlier run began after the last look at the open runs.
     if (id.schedule().isPresent() && runs.wasBusy(each.volume())) {
       runs.failed().remove(each.volume());

@@ -1,12 +1,12 @@
-package io.backstay.command;
+package io.backstay.workflow;
 
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.Signed;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
-import io.backstay.workflow.Grants;
 import java.util.Collection;
 import java.util.Optional;
 
@@ -27,6 +27,12 @@ public final class SharedRetentions {
         .findFirst();
   }
 
+  /** The policy in {@link #grant}. */
+  public static Optional<RetentionPolicy> policy(
+      Collection<ScheduleRecord> schedules, ProtectionRecord record, String archive) {
+    return grant(schedules, record, archive).flatMap(Grants::decode).map(its -> read(its).policy());
+  }
+
   /**
    * The policy of one schedule. Its signature is not checked here, because the archive does that.
    */
@@ -35,7 +41,7 @@ public final class SharedRetentions {
     return Grants.decode(grant).map(SharedRetentions::read);
   }
 
-  public static SharedRetention read(Signed signed) {
+  private static SharedRetention read(Signed signed) {
     try {
       return Cbor.read(signed.content().toArray(), SharedRetention.class);
     } catch (MalformedFrameException e) {

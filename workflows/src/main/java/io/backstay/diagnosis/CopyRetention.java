@@ -1,0 +1,76 @@
+package io.backstay.diagnosis;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.Plan;
+import io.backstay.policy.RetentionSchedules;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.SharedRetentions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * How long an archive keeps the points of a volume, and which schedule removes the others (rule
+ * G4).
+ *
+ * @param policy as options of {@code retain set}; empty if all points are kept
+ * @param shared whether the policy is one of {@code policy add}
+ * @param schedule empty if no schedule applies the policy
+ * @param formerUntil until then, a replaced policy still keeps its points (rule U13)
+ */
+public record CopyRetention(
+    Optional<String> policy,
+    boolean shared,
+    Optional<String> schedule,
+    boolean paused,
+    Optional<Instant> formerUntil) {
+  public static CopyRetention of(
+      ProtectionRecord record,
+      String archive,
+      Reply.RetentionFacts facts,
+      List<ScheduleRecord> schedules) {
+    Optional<RetentionPolicy> policy =
+        facts.policy().or(() -> SharedRetentions.policy(schedules, record, archive));
+    Optional<ScheduleRecord> schedule =
+        policy.flatMap(_ -> new RetentionSchedules(schedules).of(record, archive, facts));
+    return new CopyRetention(
+        policy.map(CopyRetention::options),
+        policy.isPresent() && facts.policy().isEmpty(),
+        schedule.map(ScheduleRecord::name),
+        schedule.filter(ScheduleRecord::paused).isPresent(),
+        policy.flatMap(_ -> facts.formerUntil()));
+  }
+
+  /** The options of {@code retain set} for this policy. */
+  public static String options(RetentionPolicy policy) {
+    List<String> options = new ArrayList<>();
+    if (policy.last() > 0) options.add("--keep-last " + policy.last());
+    if (!policy.within().isZero()) options.add("--keep-within " + Plan.span(policy.within()));
+    if (policy.hourly() > 0) options.add("--keep-hourly " + policy.hourly());
+    if (policy.daily() > 0) options.add("--keep-daily " + policy.daily());
+    if (policy.weekly() > 0) options.add("--keep-weekly " + policy.weekly());
+    if (policy.monthly() > 0) options.add("--keep-monthly " + policy.monthly());
+    if (policy.yearly() > 0) options.add("--keep-yearly " + policy.yearly());
+    if (!policy.lock().isZero()) options.add("--lock " + Plan.span(policy.lock()));
+    options.add("--time-zone " + policy.zone().getId());
+    return String.join(" ", options);
+  }
+
+  /** Such as "keeps points by --keep-daily 14 --time-zone UTC (schedule retain-a0)". */
+  public String words() {
+    if (policy.isEmpty()) return "keeps all points";
+    return "keeps points by %s%s (%s%s)"
+        .formatted(
+            shared ? "the shared policy " : "",
+            policy.get(),
+            schedule
+                .map(name -> "schedule " + name + (paused ? ", paused" : ""))
+                .orElse("no schedule"),
+            formerUntil
+                .map(until -> "; the previous policy also applies until " + until)
+                .orElse(""));
+  }
+}

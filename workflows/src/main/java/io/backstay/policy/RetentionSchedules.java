@@ -1,0 +1,123 @@
+package io.backstay.policy;
+
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.ScheduleRecord.When;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Finds the schedule that applies the retention policy of a copy (rule G4).
+ *
+ * <p>{@code retain set} adds one <em>automatic</em> schedule per archive. It names no volumes: each
+ * run asks the archive which copies are due. So it never needs an update when policies and volumes
+ * come and go. A retention schedule that an operator added takes precedence for its volumes.
+ *
+ * @param schedules all schedules of the group
+ */
+public record RetentionSchedules(List<ScheduleRecord> schedules) {
+  /** The field of {@link ScheduleRecord#with} that marks an automatic schedule. */
+  public static final String AUTOMATIC = "automatic";
+
+  /** By name, because Temporal does not accept the offset "Z". */
+  private static final ZoneId UTC = ZoneId.of("UTC");
+
+  private static final String RUN = "Retain";
+  private static final String ARCHIVE = "archive";
+
+  public RetentionSchedules {
+    schedules = schedules.stream().filter(one -> one.run().equals(RUN)).toList();
+  }
+
+  public static boolean isAutomatic(String run, Map<String, Object> with) {
+    return run.equals(RUN) && Boolean.TRUE.equals(with.get(AUTOMATIC)) && with.containsKey(ARCHIVE);
+  }
+
+  private static boolean isAutomatic(ScheduleRecord schedule) {
+    return isAutomatic(schedule.run(), schedule.with());
+  }
+
+  /**
+   * A new automatic schedule, which runs every day at the present time.
+   *
+   * @param all existing schedules, whose names are taken
+   */
+  public static ScheduleRecord newAutomatic(String archive, List<ScheduleRecord> all, Instant now) {
+    Set<String> taken = all.stream().map(ScheduleRecord::name).collect(Collectors.toSet());
+    String name = Names.shortened("retain-" + archive, Names.CHARACTERS_MAX);
+    for (int i = 2; taken.contains(name); i++)
+      name = Names.shortened("retain-%s-%d".formatted(archive, i), Names.CHARACTERS_MAX);
+    LocalTime at = LocalTime.ofInstant(now, UTC).truncatedTo(ChronoUnit.MINUTES);
+    Map<String, Object> with = Map.of(ARCHIVE, archive, AUTOMATIC, true);
+    return new ScheduleRecord(name, 0, "*", RUN, with, new When.Daily(at, UTC), false, now);
+  }
+
+  /** The schedule that applies a policy that is set now, even if it is paused. */
+  public Optional<ScheduleRecord> forNewPolicy(ProtectionRecord record, String archive) {
+    return chosen(record, archive).or(() -> automatic(archive));
+  }
+
+  /** The schedule that applies the present policy of a copy, even if it is paused. */
+  public Optional<ScheduleRecord> of(
+      ProtectionRecord record, String archive, Reply.RetentionFacts facts) {
+    return facts.automaticFrom().isPresent()
+        ? forNewPolicy(record, archive)
+        : chosen(record, archive);
+  }
+
+  /** The volumes for a run of an archive's automatic schedule, sorted by name. */
+  public List<String> due(
+      String archive, Collection<ProtectionRecord> records, Reply.Volumes there, Instant now) {
+    Set<String> due =
+        there.volumes().stream()
+            .filter(facts -> facts.newest().isPresent())
+            .filter(facts -> facts.retention().automaticFrom().filter(now::isAfter).isPresent())
+            .map(Reply.VolumeFacts::volume)
+            .collect(Collectors.toSet());
+    return records.stream()
+        .filter(record -> due.contains(record.volume()) && record.copies().contains(archive))
+        .filter(record -> chosen(record, archive).isEmpty())
+        .map(ProtectionRecord::volume)
+        .sorted()
+        .toList();
+  }
+
+  /**
+   * The first run of an automatic schedule for a copy; empty for other schedules.
+   *
+   * @param from when the copy is due
+   */
+  public static Optional<Instant> firstRun(ScheduleRecord schedule, Instant from) {
+    if (!isAutomatic(schedule) || !(schedule.when() instanceof When.Daily daily))
+      return Optional.empty();
+    var sameDay = from.atZone(daily.zone()).with(daily.at());
+    return Optional.of(
+        (sameDay.toInstant().isAfter(from) ? sameDay : sameDay.plusDays(1)).toInstant());
+  }
+
+  private Optional<ScheduleRecord> automatic(String archive) {
+    return schedules.stream()
+        .filter(one -> isAutomatic(one) && archive.equals(one.with().get(ARCHIVE)))
+        .findFirst();
+  }
+
+  /** A schedule that an operator added for this copy; a paused one only if there is no other. */
+  private Optional<ScheduleRecord> chosen(ProtectionRecord record, String archive) {
+    return schedules.stream()
+        .filter(one -> !isAutomatic(one))
+        .filter(one -> archive.equals(one.with().getOrDefault(ARCHIVE, record.primary())))
+        .filter(one -> Names.matching(one.volumes()).matcher(record.volume()).matches())
+        .min(Comparator.comparing(ScheduleRecord::paused));
+  }
+}

@@ -1,0 +1,144 @@
+package io.backstay.diagnosis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VolumeKind;
+import io.backstay.policy.Lateness;
+import io.backstay.policy.Placement;
+import io.backstay.policy.RetentionSchedules;
+import io.backstay.recovery.Condition;
+import io.backstay.recovery.Evidence;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Reply.RetentionFacts;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Which schedule applies the retention policy of a copy, and the finding if none does (rule G4).
+ */
+class ScheduledRetentionTest {
+  private static final Instant NOW = Instant.parse("2026-12-22T08:00:30Z");
+  private static final Optional<RetentionPolicy> POLICY =
+      Optional.of(new RetentionPolicy(0, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneId.of("UTC")));
+  private static final ScheduleRecord AUTOMATIC =
+      RetentionSchedules.newAutomatic("a0", List.of(), NOW);
+  private static final RetentionFacts OF_OLDER_BUILD =
+      new RetentionFacts(POLICY, Optional.empty(), Optional.empty());
+  private static final RetentionFacts DUE = dueFrom(NOW.minusSeconds(1));
+
+  private static RetentionFacts dueFrom(Instant from) {
+    return new RetentionFacts(POLICY, Optional.of(from), Optional.empty());
+  }
+
+  private static ProtectionRecord record(String volume) {
+    return new ProtectionRecord(
+        1, volume, VolumeKind.PLAIN, 4096, "/dev/x", "s0", List.of("a0"), "a0");
+  }
+
+  private static Reply.VolumeFacts facts(String volume, RetentionFacts retention) {
+    Point point = new Point(0, NOW, Optional.empty(), true, 4096, 4096, Point.Proof.UNCHANGED);
+    var archive =
+        new Reply.ArchiveFacts(
+            Optional.of(point),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            List.of(),
+            retention);
+    return new Reply.VolumeFacts(
+        volume,
+        VolumeKind.PLAIN,
+        4096,
+        "ARCHIVED",
+        1,
+        1,
+        List.of(),
+        List.of(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.of(archive));
+  }
+
+  private static ScheduleRecord paused(String name, String volumes) {
+    var daily = new ScheduleRecord.When.Every(Duration.ofDays(1));
+    return new ScheduleRecord(name, 1, volumes, "Retain", Map.of(), daily, true, NOW);
+  }
+
+  @Test
+  void theAutomaticScheduleTakesOnlyCopiesThatAreDue() {
+    Reply.Volumes there =
+        new Reply.Volumes(
+            List.of(
+                facts("due", DUE),
+                facts("new", dueFrom(NOW.plusSeconds(1))),
+                facts("old", OF_OLDER_BUILD),
+                facts("none", RetentionFacts.NONE),
+                facts("own", DUE),
+                facts("cleared", DUE)));
+    List<ProtectionRecord> records =
+        Stream.of("due", "new", "old", "none", "own").map(ScheduledRetentionTest::record).toList();
+    RetentionSchedules schedules = new RetentionSchedules(List.of(AUTOMATIC, paused("x", "ow*")));
+    assertThat(schedules.due("a0", records, there, NOW)).containsExactly("due");
+  }
+
+  @Test
+  void theFirstRunIsADayLater() {
+    assertThat(RetentionSchedules.firstRun(AUTOMATIC, NOW.plus(Duration.ofHours(23))))
+        .contains(Instant.parse("2026-12-23T08:00:00Z"));
+    assertThat(RetentionSchedules.firstRun(AUTOMATIC, NOW.plus(Duration.ofHours(25))))
+        .contains(Instant.parse("2026-12-24T08:00:00Z"));
+  }
+
+  @Test
+  void theAutomaticScheduleAvoidsNamesThatAreTakenAndServesOneArchive() {
+    ScheduleRecord next =
+        RetentionSchedules.newAutomatic("a0", List.of(paused("retain-a0", "db")), NOW);
+    assertThat(next.name()).isEqualTo("retain-a0-2");
+    RetentionSchedules schedules = new RetentionSchedules(List.of(next));
+    assertThat(schedules.forNewPolicy(record("vol0"), "a0")).contains(next);
+    assertThat(schedules.forNewPolicy(record("vol0"), "a1")).isEmpty();
+  }
+
+  private static List<Problem> findings(RetentionFacts retention, Lateness lateness) {
+    var heard = Map.of("a0", new Reply.Volumes(List.of(facts("vol0", retention))));
+    Evidence evidence = new Evidence("c0", Condition.FINE, record("vol0"), heard, Map.of(), NOW);
+    return new VolumeDiagnosis(evidence, Site.UNKNOWN)
+        .problems(lateness, Placement.NONE).stream()
+            .filter(one -> one.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
+            .toList();
+  }
+
+  private static Lateness known(ScheduleRecord... schedules) {
+    return new Lateness(List.of(schedules), Map.of());
+  }
+
+  @Test
+  void aPolicyOfAnOlderBuildIsAFindingThatOnlyAPersonResolves() {
+    Problem problem = findings(OF_OLDER_BUILD, known(AUTOMATIC)).getFirst();
+    assertThat(problem.remedy().command())
+        .isEqualTo(
+            "backstay retain set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
+    assertThat(problem.remedy().task()).isPresent();
+    assertThat(problem.isOfCopy()).as("'recover run' leaves it alone").isFalse();
+  }
+
+  @Test
+  void thereIsAFindingOnlyIfAPolicyIsKnownToHaveNoSchedule() {
+    assertThat(findings(DUE, known())).hasSize(1);
+    assertThat(findings(DUE, known(AUTOMATIC))).isEmpty();
+    assertThat(findings(DUE, Lateness.NONE)).isEmpty();
+    assertThat(findings(OF_OLDER_BUILD, known(paused("mine", "vol0")))).isEmpty();
+    assertThat(findings(RetentionFacts.NONE, known())).isEmpty();
+  }
+}
