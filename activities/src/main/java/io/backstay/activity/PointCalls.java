@@ -140,7 +140,7 @@ public final class PointCalls implements PointActivities {
     }
 
     private boolean has(String archive) {
-      Command ask = new Command.ListPoints(point.volume(), point.gid(), 0);
+      Command ask = Command.ListPoints.of(point.volume(), point.gid());
       return calls.ask(archive, ask, Reply.Points.class).points().stream()
           .anyMatch(found ->
               found.gid() == point.gid()

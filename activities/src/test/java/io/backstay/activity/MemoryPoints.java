@@ -94,13 +94,17 @@ final class MemoryPoints {
   }
 
   Reply.Points page(Command.ListPoints list) {
-    List<Point> asked =
-        its(list.volume()).stream().filter(point -> point.gid() >= list.fromGid()).toList();
+    List<Point> asked = its(list.volume()).stream().filter(list::accepts).toList();
+    if (list.around().isPresent()) {
+      int next =
+          (int) asked.stream().filter(it -> !it.latest().isAfter(list.around().get())).count();
+      asked = asked.subList(Math.max(0, next - 1), asked.size());
+    }
     if (list.newest() > 0) {
       int count = Math.min(asked.size(), Math.min(POINTS_MAX, list.newest()));
       return new Reply.Points(
           List.copyOf(asked.subList(asked.size() - count, asked.size())),
-          false,
+          count < asked.size(),
           Optional.of(its(list.volume()).size()));
     }
     return new Reply.Points(asked.stream().limit(POINTS_MAX).toList(), asked.size() > POINTS_MAX);

@@ -8,7 +8,6 @@ import io.backstay.group.GroupFile;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointChoice;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.ResultText;
 import io.backstay.wire.Servers;
@@ -42,7 +41,7 @@ public final class ApplyCommand extends VolumeCommand {
       Servers servers = connection.servers(group);
       ProtectionRecord record = VolumeRecords.find(servers, volume);
       ArchivePoints points = ArchivePoints.of(servers, record, options.archive);
-      ChosenPoint chosen = PointChoice.choose(volume, points.all(), which.wanted(record));
+      ChosenPoint chosen = points.choose(which.wanted(record));
       long gid = chosen.point().gid();
       shell.output().say("backstay: up to " + Quantity.times(chosen.words()));
       Work work = new Work.Apply(gid, Optional.empty());

@@ -6,6 +6,8 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ArchiveChoice;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.ListVolumes;
@@ -59,8 +61,7 @@ public final class ArchivePoints {
       for (String archive : record.copies())
         try {
           newest.put(
-              archive,
-              new ArchivePoints(servers, archive, record.volume()).newest(ListPoints.POINTS_MAX));
+              archive, new ArchivePoints(servers, archive, record.volume()).glance(1).points());
         } catch (IOException | RefusedException e) {
           LOG.debug("{} does not list its points: {}", archive, e.toString());
         }
@@ -73,22 +74,26 @@ public final class ArchivePoints {
     return archive;
   }
 
-  public List<Point> all() throws RefusedException, IOException, InterruptedException {
-    List<Point> points = new ArrayList<>();
-    Optional<ListPoints> ask = Optional.of(new ListPoints(volume));
-    while (ask.isPresent()) {
-      Reply.Points page = page(ask.get());
-      points.addAll(page.points());
-      ask = ask.get().next(page);
-    }
-    return points;
+  /**
+   * @throws RefusedException {@code point-not-reachable}
+   */
+  public ChosenPoint choose(PointChoice.Wanted wanted)
+      throws RefusedException, IOException, InterruptedException {
+    return PointChoice.find(volume, wanted, which -> page(which).points());
   }
 
-  /** At most this many of the newest points. */
-  List<Point> newest(int most) throws RefusedException, IOException, InterruptedException {
-    return most <= ListPoints.POINTS_MAX
-        ? page(new ListPoints(volume, 0L, most)).points()
-        : last(all(), most);
+  /** At most this many of the newest points of a kind. */
+  public List<Point> newest(int most, ListPoints.Only which)
+      throws RefusedException, IOException, InterruptedException {
+    List<Point> newestFirst = new ArrayList<>();
+    for (long upTo = Long.MAX_VALUE; newestFirst.size() < most; ) {
+      int wanted = Math.min(most - newestFirst.size(), ListPoints.POINTS_MAX);
+      Reply.Points page = page(new ListPoints(volume, 0, wanted).upTo(upTo).only(which));
+      newestFirst.addAll(page.points().reversed());
+      if (!page.more()) break;
+      upTo = page.points().getFirst().gid() - 1;
+    }
+    return newestFirst.reversed();
   }
 
   /**
@@ -112,10 +117,6 @@ public final class ArchivePoints {
             .filter(name -> Names.isPutAside(name) && Names.volumeOf(name).equals(volume))
             .toList()
         : List.of();
-  }
-
-  static List<Point> last(List<Point> points, int most) {
-    return points.subList(Math.max(0, points.size() - most), points.size());
   }
 
   private Reply.Points page(ListPoints which)

@@ -13,7 +13,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointSource;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.Quantity;
@@ -129,7 +128,7 @@ public final class ExportCommand extends ShellCommand {
     source.newer().ifPresent(its -> shell.output().say("backstay: " + Quantity.times(its.words())));
     source.away().ifPresent(its -> shell.output().say("backstay: " + PointSource.words(its)));
     ArchivePoints points = ArchivePoints.of(servers, record, source.archive());
-    ChosenPoint chosen = PointChoice.choose(volume, points.all(), which.wanted(record));
+    ChosenPoint chosen = points.choose(which.wanted(record));
     long gid = chosen.point().gid();
     String called = name == null ? ExportedPoints.nameOf(volume, gid, writable) : name;
     ExportedPoints.Opened opened =

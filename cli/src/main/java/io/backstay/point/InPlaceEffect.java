@@ -4,7 +4,6 @@ import io.backstay.activity.ServerCalls;
 import io.backstay.command.DryRunObstacles;
 import io.backstay.command.GroupConnection;
 import io.backstay.command.VolumeRecords;
-import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusedException;
@@ -64,8 +63,7 @@ record InPlaceEffect(
     obstacles.check(() -> ConnectedClients.requireNone(servers, record.storage(), volume));
     PointSource source = ArchivePoints.source(servers, record, archive, which);
     ArchivePoints points = ArchivePoints.of(servers, record, source.archive());
-    List<Point> all = points.all();
-    ChosenPoint chosen = PointChoice.choose(volume, all, which.wanted(record));
+    ChosenPoint chosen = points.choose(which.wanted(record));
     return new InPlaceEffect(
         volume,
         chosen.point().gid(),
@@ -75,7 +73,7 @@ record InPlaceEffect(
         record.device(),
         keepsPresent(servers, record),
         which.isNewest(),
-        all.getLast().unchangedUntil(),
+        points.choose(new PointChoice.Wanted.Newest()).point().unchangedUntil(),
         discard,
         obstacles.found(),
         source.away());

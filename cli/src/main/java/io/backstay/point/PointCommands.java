@@ -14,6 +14,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.ResultText;
 import io.backstay.terminal.Table;
+import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.DeletePoint;
 import java.io.IOException;
@@ -133,9 +134,9 @@ public final class PointCommands {
 
     private List<Point> wanted(ArchivePoints points)
         throws IOException, InterruptedException, RefusedException {
-      if (!snapshots) return last == null ? points.all() : points.newest(last);
-      List<Point> explicit = points.all().stream().filter(Point::explicit).toList();
-      return last == null ? explicit : ArchivePoints.last(explicit, last);
+      return points.newest(
+          last == null ? Integer.MAX_VALUE : last,
+          snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY);
     }
   }
 

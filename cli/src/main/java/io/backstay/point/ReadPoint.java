@@ -8,7 +8,6 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointSource;
 import io.backstay.terminal.Quantity;
 import io.backstay.wire.Command.OpenExport;
@@ -47,7 +46,7 @@ public final class ReadPoint implements Closeable {
     source.newer().ifPresent(its -> shell.output().say("backstay: " + Quantity.times(its.words())));
     source.away().ifPresent(its -> shell.output().say("backstay: " + PointSource.words(its)));
     ArchivePoints points = ArchivePoints.of(servers, record, source.archive());
-    ChosenPoint chosen = PointChoice.choose(volume, points.all(), which.wanted(record));
+    ChosenPoint chosen = points.choose(which.wanted(record));
     ExportedPoints exports = new ExportedPoints(servers);
     closeThoseOfDeadCommands(exports, source.archive(), volume);
     long pid = ProcessHandle.current().pid();

@@ -10,7 +10,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
-import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointSource;
 import io.backstay.policy.RestorePlan;
 import io.backstay.seam.DeviceFacts;
@@ -61,7 +60,7 @@ record RestoreEffect(
     ProtectionRecord record = VolumeRecords.find(servers, volume);
     PointSource source = ArchivePoints.source(servers, record, archive, which);
     ArchivePoints points = ArchivePoints.of(servers, record, source.archive());
-    ChosenPoint chosen = PointChoice.choose(volume, points.all(), which.wanted(record));
+    ChosenPoint chosen = points.choose(which.wanted(record));
     RestorePlan plan =
         RestorePlan.choose(
             Plan.Head.now(true),

@@ -11,6 +11,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.status.StatusReport.Newest;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -122,9 +123,11 @@ final class VolumeView {
             .flatMap(spool -> spool.deliveries().stream())
             .filter(delivery -> delivery.archive().equals(server))
             .toList();
+    boolean isIndexing =
+        facts(server).flatMap(its -> its.trouble(ReportedProblem.Kind.INDEXING)).isPresent();
     return new Hops.AtArchive(
         server,
-        heard.state(server),
+        isIndexing ? StatusReport.State.UNKNOWN : heard.state(server),
         heard.unknownSince(server),
         newest.map(point -> new Newest(point.gid(), point.time())),
         upToDateAt,

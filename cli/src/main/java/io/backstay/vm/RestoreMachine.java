@@ -18,6 +18,7 @@ import io.backstay.terminal.Quantity;
 import io.backstay.vm.Definition.NewDisk;
 import io.backstay.vm.VirtualMachine.Disk;
 import io.backstay.wire.Command.CloseExport;
+import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.OpenExport;
 import io.backstay.wire.ExportFacts;
 import io.backstay.wire.Reply;
@@ -334,7 +335,8 @@ final class RestoreMachine extends ShellCommand {
       if (disk.isEmpty()) continue;
       ArchivePoints archive = ArchivePoints.of(servers, record, null);
       NavigableMap<Instant, Point> points = new TreeMap<>();
-      for (Point point : archive.all()) points.put(point.time(), point);
+      for (Point point : archive.newest(Integer.MAX_VALUE, ListPoints.Only.ANY))
+        points.put(point.time(), point);
       copies.put(disk.get().target(), new Copies(record.volume(), archive.archive(), points));
     }
     return copies;

@@ -12,6 +12,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.terminal.Schema;
 import io.backstay.wire.Cbor;
+import io.backstay.wire.Command.ListPoints;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -32,7 +33,7 @@ class ArchivePointsTest {
 
   @Test
   void allPagesAreRead() throws Exception {
-    List<Point> all = points(null).all();
+    List<Point> all = points(null).newest(Integer.MAX_VALUE, ListPoints.Only.ANY);
     assertThat(all).extracting(Point::gid).containsExactly(0L, 1L, 2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L);
     assertThat(servers.journal()).hasSizeGreaterThan(1).containsOnly("a0 ListPoints");
     assertThat(Schema.of("point-list").misfits(Cbor.json().valueToTree(all))).isEmpty();
@@ -40,7 +41,9 @@ class ArchivePointsTest {
 
   @Test
   void ofTheNewestOnlyThoseAreAskedFor() throws Exception {
-    assertThat(points(null).newest(2)).extracting(Point::gid).containsExactly(8L, 9L);
+    assertThat(points(null).newest(2, ListPoints.Only.ANY))
+        .extracting(Point::gid)
+        .containsExactly(8L, 9L);
     assertThat(servers.journal()).hasSize(1);
   }
 
@@ -54,12 +57,15 @@ class ArchivePointsTest {
 
   @Test
   void moreThanFitIntoAnAnswerAreReadPageByPage() throws Exception {
-    assertThat(points(null).newest(5000)).hasSize(10);
+    assertThat(points(null).newest(5000, ListPoints.Only.ANY)).hasSize(10);
   }
 
   @Test
   void theTableSaysWhatSomebodyAskedFor() throws Exception {
-    List<String> lines = PointCommands.table(points(null).all()).lines().toList();
+    List<String> lines =
+        PointCommands.table(points(null).newest(Integer.MAX_VALUE, ListPoints.Only.ANY))
+            .lines()
+            .toList();
     assertThat(lines.get(0)).matches("GID +TIME +LABEL +KEPT +SIZE +STORED");
     assertThat(lines.get(1)).matches("0 +\\S+ \\S+ [+-]\\d\\d:\\d\\d +- +no .*");
     assertThat(lines.get(2)).matches("1 +\\S+ \\S+ [+-]\\d\\d:\\d\\d +- +yes .*");

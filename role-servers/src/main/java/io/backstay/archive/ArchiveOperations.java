@@ -152,15 +152,14 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
   /** Shows the effect of a merge or an apply, without any change. */
   Reply.Fates plan(Command.PlanRemoval plan) throws RefusedException, IOException {
     ArchiveVolume volume = locks.noted(store.get(plan.volume()));
-    List<RemovalDecision> fates =
+    Iterable<RemovalDecision> fates =
         switch (plan.work()) {
           case Work.Merge merge -> merges.fates(volume, merge);
           case Work.Apply apply ->
               applies.fates(volume, new Command.Start("plan", plan.volume(), 0, apply), apply);
           default -> throw OperationRole.notHere("a plan", plan.work());
         };
-    return Reply.Fates.from(
-        plan.fromGid(), fates.stream().map(fate -> Locks.explained(volume, fate)).toList());
+    return Reply.Fates.from(plan.fromGid(), fates);
   }
 
   @Override

@@ -247,6 +247,15 @@ public final class ArchiveService implements RoleService {
   public Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException {
     rights.require(peer, command);
+    try {
+      return execute(peer, command);
+    } catch (VolumeHistories.StillOpening e) {
+      throw e.refusal();
+    }
+  }
+
+  private Reply execute(Peer peer, Command command)
+      throws RefusedException, IOException, InterruptedException {
     return switch (command) {
       case Command.ForOperations operation -> operations.answer(operation);
       case Command.ListVolumes list ->
@@ -337,6 +346,15 @@ public final class ArchiveService implements RoleService {
   /** Receives an image or diffs, or sends a point to the volume's storage. */
   @Override
   public void converse(Channel channel, Message opening)
+      throws RefusedException, IOException, InterruptedException {
+    try {
+      transfer(channel, opening);
+    } catch (VolumeHistories.StillOpening e) {
+      throw e.refusal();
+    }
+  }
+
+  private void transfer(Channel channel, Message opening)
       throws RefusedException, IOException, InterruptedException {
     switch (opening) {
       case Message.OpenImage open -> {

@@ -1,6 +1,5 @@
 package io.backstay.archive;
 
-import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Deletion;
 import io.backstay.model.Names;
@@ -71,7 +70,7 @@ record ClearWork(
   private WorkResult.VolumeCleared result(ArchiveVolume volume, Optional<ArchiveVolume> kept)
       throws IOException {
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
-    long diffs = histories.of(volume.volume()).all().stream().mapToLong(KeptDiff::fileBytes).sum();
+    long diffs = histories.of(volume.volume()).all().bytes();
     return new WorkResult.VolumeCleared(
         points.of(volume).points().size(),
         images + diffs,

@@ -1,7 +1,7 @@
 package io.backstay.archive;
 
-import io.backstay.chain.Snap;
-import io.backstay.history.KeptDiff;
+import io.backstay.chain.Diff;
+import io.backstay.history.Diffs;
 import io.backstay.history.LeftOutDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Deletion;
@@ -23,8 +23,10 @@ import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -70,9 +72,21 @@ final class PointAnswers {
     points.look(list.volume());
     RestorablePoints restorables = points.of(volume);
     int max = Command.ListPoints.POINTS_MAX;
-    List<Point> found = restorables.points(list.fromGid(), list.newest(), max);
-    boolean more =
-        !found.isEmpty() && restorables.newest().orElseThrow().gid() > found.getLast().gid();
+    List<Point> found;
+    boolean more = false;
+    if (list.around().isPresent()) {
+      found = restorables.around(list.around().get(), max);
+    } else {
+      List<Point> all = restorables.between(list.fromGid(), list.toGid());
+      boolean isBackwards = list.newest() > 0;
+      int wanted = isBackwards ? Math.min(list.newest(), max) : max;
+      found =
+          (isBackwards ? all.reversed() : all)
+              .stream().filter(list::accepts).limit(wanted + 1L).toList();
+      more = found.size() > wanted;
+      if (more) found = found.subList(0, wanted);
+      if (isBackwards) found = found.reversed();
+    }
     List<Point> shown = new Locks(parts, points).shown(volume, found);
     return new Reply.Points(shown, more, Optional.of(restorables.points().size()));
   }
@@ -141,7 +155,7 @@ final class PointAnswers {
   void keep(Command.KeepSnapshot keep) throws RefusedException, IOException {
     RestorablePoints restorables = points.of(known(keep.volume()));
     restorables.require(keep.gid(), "keep a snapshot");
-    if (histories.of(keep.volume()).keep(Set.of(keep.gid()), keep.kept())) return;
+    if (histories.of(keep.volume()).keep(keep.gid(), keep.kept())) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.NEWEST_POINT, "there is no diff after this point yet")
             .attempted(
@@ -150,11 +164,16 @@ final class PointAnswers {
             .next("try again when the next diff has arrived"));
   }
 
+  private static void unknown(ArchiveVolume volume, Exception why) {
+    if (!(why instanceof VolumeHistories.StillOpening))
+      LOG.warn("{}: its points cannot be listed now: {}", volume.volume(), why.toString());
+  }
+
   Optional<Point> newest(ArchiveVolume volume) {
     try {
       return points.of(volume).newest();
     } catch (IOException e) {
-      LOG.warn("{}: cannot list its points now: {}", volume.volume(), e.toString());
+      unknown(volume, e);
       return Optional.empty();
     }
   }
@@ -167,9 +186,9 @@ final class PointAnswers {
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
     long coming = volume.partial().map(PartialImage::storedBytes).orElse(0L);
     try {
-      return Optional.of(images + coming + bytes(histories.of(volume.volume()).all()));
+      return Optional.of(images + coming + histories.of(volume.volume()).all().bytes());
     } catch (IOException e) {
-      LOG.warn("{}: its diffs cannot be read now: {}", volume.volume(), e.toString());
+      unknown(volume, e);
       return Optional.empty();
     }
   }
@@ -188,13 +207,15 @@ final class PointAnswers {
     }
     if (volume.deletedPoints().isEmpty()) return List.of();
     try {
-      return points.of(volume).withDeleted().reversed().stream()
-          .filter(point -> volume.deletedPoints().containsKey(point.gid()))
+      RestorablePoints restorables = points.of(volume);
+      return volume.deletedPoints().keySet().stream()
+          .sorted(Comparator.reverseOrder())
+          .flatMap(gid -> restorables.find(gid).stream())
           .limit(DELETED_MAX)
           .map(point -> deleted(point, volume.deletedPoints().get(point.gid())))
           .toList();
-    } catch (IOException e) {
-      LOG.warn("{}: cannot list its deleted points now: {}", volume.volume(), e.toString());
+    } catch (IOException | UncheckedIOException e) {
+      unknown(volume, e);
       return List.of();
     }
   }
@@ -208,10 +229,6 @@ final class PointAnswers {
         Optional.of(point.storedBytes()));
   }
 
-  private static long bytes(List<KeptDiff> diffs) {
-    return diffs.stream().mapToLong(KeptDiff::fileBytes).sum();
-  }
-
   /** The diffs of a logged volume, and what is missing or damaged. */
   Optional<Reply.ChainFacts> chain(ArchiveVolume volume) {
     boolean logged =
@@ -219,37 +236,38 @@ final class PointAnswers {
     if (!logged) return Optional.empty();
     try {
       RestorablePoints restorables = points.of(volume);
-      List<KeptDiff> diffs = histories.of(volume.volume()).all();
+      Diffs diffs = histories.of(volume.volume()).all();
       OptionalLong latest = restorables.latestGid();
       return Optional.of(
           new Reply.ChainFacts(
               restorables.session().map(Session::number),
               volume.sessions().pending().stream().map(Session::number).toList(),
               diffs.size(),
-              bytes(diffs),
+              diffs.bytes(),
               latest.isPresent() ? Optional.of(latest.getAsLong()) : Optional.empty(),
               restorables.newest().map(Point::unchangedUntil),
               missing(volume, restorables.session(), diffs, latest),
               volume.partial().isPresent()));
-    } catch (IOException e) {
-      LOG.warn("{}: cannot list its diffs now: {}", volume.volume(), e.toString());
+    } catch (IOException | UncheckedIOException e) {
+      unknown(volume, e);
       return Optional.empty();
     }
   }
 
   /** A gap in the diffs of the current session, and damaged diffs. */
   private Optional<String> missing(
-      ArchiveVolume volume, Optional<Session> followed, List<KeptDiff> diffs, OptionalLong latest)
+      ArchiveVolume volume, Optional<Session> followed, Diffs diffs, OptionalLong latest)
       throws IOException {
     List<String> missing = new ArrayList<>();
-    for (LeftOutDiff one : points.missing(volume.volume()))
-      missing.add("%s: %s".formatted(one.diff().fileName(), one.found()));
+    List<LeftOutDiff> leftOut = points.missing(volume.volume());
+    if (!leftOut.isEmpty()) missing.add(LeftOutDiff.words(leftOut, Diff::fileName));
     if (followed.isPresent() && latest.isPresent()) {
-      diffs.stream()
-          .filter(kept -> kept.session().uuid().equals(followed.get().uuid()))
-          .map(kept -> kept.diff().from())
-          .mapToLong(Snap::begin)
-          .filter(begin -> begin > latest.getAsLong())
+      diffs
+          .where(kept -> kept.session().uuid().equals(followed.get().uuid()))
+          .within(latest.getAsLong() + 1, Long.MAX_VALUE)
+          .spans()
+          .stream()
+          .mapToLong(span -> span.getFirst().fromGid())
           .min()
           .ifPresent(begin ->
               missing.add("no diff from gid %d to gid %d".formatted(latest.getAsLong(), begin)));

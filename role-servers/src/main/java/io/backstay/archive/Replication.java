@@ -1,11 +1,11 @@
 package io.backstay.archive;
 
-import io.backstay.chain.Diff;
-import io.backstay.chain.DiffChain;
 import io.backstay.chain.Snap;
 import io.backstay.diff.CorruptDiffException;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
+import io.backstay.history.Span;
 import io.backstay.images.PointImage;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -18,6 +18,8 @@ import io.backstay.model.WorkResult.Replicated;
 import io.backstay.model.WorkResult.Way;
 import io.backstay.points.ImageChain;
 import io.backstay.points.Recipe;
+import io.backstay.points.RestorablePoints;
+import io.backstay.retention.MergePlan;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.transfer.ImageSender;
@@ -29,19 +31,16 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Comparison;
 import io.backstay.wire.Frame;
+import io.backstay.wire.FrameCodec;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.WdiffVerdict;
 import io.backstay.wire.Reply;
 import java.io.IOException;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
-import java.util.stream.Collectors;
+import java.util.function.LongPredicate;
 
 /**
  * One attempt at a replication. It repeats these steps until the other archive has the point (rule
@@ -58,6 +57,9 @@ import java.util.stream.Collectors;
 final class Replication {
   /** Each of these steps compares a point, which means that the whole volume is read. */
   private static final int DETOURS_MAX = 3;
+
+  /** Number of points in the first request for a point that both archives have. */
+  private static final int FIRST_PAGE = 16;
 
   private final ReplicateWork at;
   private final RunningOperation operation;
@@ -82,41 +84,33 @@ final class Replication {
     this.isDamaged = isDamaged;
   }
 
-  /** Identifies a point at all archives. */
-  private record Mark(long gid, Instant time) {
-    static Mark of(Point point) {
-      return new Mark(point.gid(), point.time());
-    }
-  }
-
   Replicated upTo(long gid) throws RefusedException, IOException, InterruptedException {
-    Set<Mark> before = null;
+    Optional<Integer> before = Optional.empty();
     while (true) {
       operation.checkpoint();
-      List<Point> theirs = theirs();
-      Set<Mark> marks = theirs.stream().map(Mark::of).collect(Collectors.toSet());
-      if (before == null) before = marks;
-      List<Point> mine = at.points().of(volume).points();
+      operation.step("comparing points with " + work.archive(), 0);
+      Reply.Points theirs = ask(new ListPoints(volume, 0, 1));
+      int count = theirs.count().orElse(0);
+      if (before.isEmpty()) before = Optional.of(count);
+      RestorablePoints mine = at.points().of(volume);
+      Optional<Point> shared = newestShared(mine);
       // A later point is enough: after a backup of its own, the other archive cannot get this one.
-      Optional<Point> reached =
-          mine.stream().filter(one -> one.gid() >= gid && marks.contains(Mark.of(one))).findFirst();
-      if (reached.isPresent()) {
-        int more = marks.size() - before.size();
+      if (shared.isPresent() && shared.get().gid() >= gid)
         return new Replicated(
             way,
-            reached.get().gid(),
-            Math.max(0, more),
+            firstShared(mine, gid).orElse(shared.get()).gid(),
+            Math.max(0, count - before.get()),
             operation.bytesSent(),
             operation.seconds());
-      }
-      step(mine, theirs, marks, gid);
+      step(mine, theirs.points(), shared, gid);
     }
   }
 
-  private void step(List<Point> mine, List<Point> theirs, Set<Mark> marks, long gid)
+  /**
+   * @param theirs the newest point of the other archive, if it has one
+   */
+  private void step(RestorablePoints mine, List<Point> theirs, Optional<Point> shared, long gid)
       throws RefusedException, IOException, InterruptedException {
-    Optional<Point> shared =
-        mine.stream().filter(one -> marks.contains(Mark.of(one))).reduce((one, later) -> later);
     // Hold it before anything is sent, so that the next attempt can continue after an interruption
     // (rule R3).
     if (shared.isPresent()) at.keepShared(volume, work.archive(), shared.get().gid());
@@ -127,7 +121,7 @@ final class Replication {
       return;
     }
     boolean isNew = shared.isPresent() && tried.add(shared.get().gid());
-    List<KeptDiff> diffs = isNew && !isDamaged ? leading(shared.get().gid(), gid) : List.of();
+    Diffs diffs = isNew && !isDamaged ? leading(shared.get().gid(), gid) : Diffs.NONE;
     if (!diffs.isEmpty() && send(diffs)) return;
     if (!isNew || !diffs.isEmpty()) fruitless++;
     long newest = theirs.getLast().gid();
@@ -135,10 +129,9 @@ final class Replication {
   }
 
   /** The oldest point after that gid, or the wanted point if intermediate points are skipped. */
-  private Optional<Point> next(List<Point> mine, long behind, long wanted) {
+  private Optional<Point> next(RestorablePoints mine, long behind, long wanted) {
     boolean isStraight = work.newestOnly() || isDamaged || fruitless > DETOURS_MAX;
-    return mine.stream()
-        .filter(one -> one.gid() > behind && (!isStraight || one.gid() >= wanted))
+    return mine.between(Math.max(behind + 1, isStraight ? wanted : 0), Long.MAX_VALUE).stream()
         .findFirst();
   }
 
@@ -150,23 +143,42 @@ final class Replication {
             .next("replicate from the archive with the newest points"));
   }
 
-  /** All restorable points of the other archive, oldest first. */
-  private List<Point> theirs() throws RefusedException, IOException, InterruptedException {
-    operation.step("comparing points with " + work.archive(), 0);
-    List<Point> points = new ArrayList<>();
-    Optional<ListPoints> ask = Optional.of(new ListPoints(volume));
-    while (ask.isPresent()) {
-      switch (at.parts().servers().call(work.archive(), ask.get())) {
-        case Reply.Points page -> {
-          page.points().stream().filter(Point::clean).forEach(points::add);
-          ask = ask.get().next(page);
-        }
-        case Reply.Refused refused -> throw new RefusedException(refused.refusal());
-        case Reply other ->
-            throw new IOException("a request for points was answered with " + other);
-      }
+  /** The newest point that both archives have. Usually, it is the newest one of the other one. */
+  private Optional<Point> newestShared(RestorablePoints mine)
+      throws RefusedException, IOException, InterruptedException {
+    if (mine.newest().isEmpty()) return Optional.empty();
+    long oldest = mine.points().getFirst().gid();
+    long upTo = mine.newest().get().gid();
+    for (int most = FIRST_PAGE; ; most = ListPoints.POINTS_MAX) {
+      Reply.Points page = ask(new ListPoints(volume, oldest, most).upTo(upTo));
+      Optional<Point> found = shared(mine, page.points()).reversed().stream().findFirst();
+      if (found.isPresent() || !page.more()) return found;
+      upTo = page.points().getFirst().gid() - 1;
+      operation.checkpoint();
     }
-    return points;
+  }
+
+  private Optional<Point> firstShared(RestorablePoints mine, long fromGid)
+      throws RefusedException, IOException, InterruptedException {
+    return shared(mine, ask(new ListPoints(volume, fromGid, 0)).points()).stream().findFirst();
+  }
+
+  /** Gid and time identify a point at all archives. */
+  private static List<Point> shared(RestorablePoints mine, List<Point> theirs) {
+    List<Point> points = mine.points();
+    return theirs.stream()
+        .filter(one -> one.clean() && mine.has(one.gid()))
+        .filter(one -> points.get(mine.before(one.gid())).time().equals(one.time()))
+        .toList();
+  }
+
+  private Reply.Points ask(ListPoints which)
+      throws RefusedException, IOException, InterruptedException {
+    return switch (at.parts().servers().call(work.archive(), which)) {
+      case Reply.Points page -> page;
+      case Reply.Refused refused -> throw new RefusedException(refused.refusal());
+      case Reply other -> throw new IOException("a request for points was answered with " + other);
+    };
   }
 
   // ---- diffs
@@ -175,34 +187,31 @@ final class Replication {
    * The diffs that follow a point, at most up to another one. They end before a gap that a full
    * backup has closed.
    */
-  private List<KeptDiff> leading(long from, long to) throws IOException {
-    List<KeptDiff> furthest = List.of();
+  private Diffs leading(long from, long to) throws IOException {
+    Diffs furthest = Diffs.NONE;
     long reached = from;
     for (ImageChain chain : at.points().of(volume).chains()) {
-      Map<Diff, KeptDiff> byDiff =
-          chain.kept().stream()
-              .collect(Collectors.toMap(KeptDiff::diff, Function.identity(), (one, _) -> one));
       Snap here = Snap.clean(from);
-      List<Diff> diffs = DiffChain.chainWithin(here, byDiff.keySet(), to);
-      for (int i = 0; i < diffs.size(); i++) {
-        here = DiffChain.apply(here, diffs.get(i));
+      Diffs diffs = chain.kept().chain(here, to);
+      int count = 0;
+      // If any state in a span is clean, its last one is.
+      for (Span span : diffs.spans()) {
+        here = Diffs.reaches(here, span);
+        count += span.size();
         if (!here.isClean() || here.begin() <= reached) continue;
         reached = here.begin();
-        furthest = diffs.subList(0, i + 1).stream().map(byDiff::get).toList();
+        furthest = diffs.subList(0, count);
       }
     }
     return furthest;
   }
 
   /** Returns whether the other archive accepted all of them. */
-  private boolean send(List<KeptDiff> diffs)
-      throws RefusedException, IOException, InterruptedException {
+  private boolean send(Diffs diffs) throws RefusedException, IOException, InterruptedException {
     way = way.compareTo(Way.DIFFS) < 0 ? Way.DIFFS : way;
     Optional<DiffStore.Pin> pinned = at.histories().of(volume).pin(diffs);
     if (pinned.isEmpty()) return false;
-    operation.step(
-        "sending %d diffs to %s".formatted(diffs.size(), work.archive()),
-        diffs.stream().mapToLong(KeptDiff::fileBytes).sum());
+    operation.step("sending %d diffs to %s".formatted(diffs.size(), work.archive()), diffs.bytes());
     operation.beginAt(0);
     try (DiffStore.Pin pin = pinned.get();
         Channel channel = at.parts().dial(work.archive())) {
@@ -215,7 +224,10 @@ final class Replication {
               new Pace(at.parts().time(), work.bytesPerSecondMax()),
               () -> false);
       long done = 0;
-      for (List<KeptDiff> group : groups(diffs)) {
+      LongPredicate stays = stays();
+      for (int sent = 0; sent < diffs.size(); ) {
+        List<KeptDiff> group = MergePlan.group(diffs, sent, stays);
+        sent += group.size();
         if (group.size() > 1 && sendFolded(transfer, group, done)) {
           done += group.stream().mapToLong(KeptDiff::fileBytes).sum();
           continue;
@@ -229,13 +241,9 @@ final class Replication {
     }
   }
 
-  /**
-   * Groups of neighbouring diffs between which no point is needed at the other archive (rule R2).
-   */
-  private List<List<KeptDiff>> groups(List<KeptDiff> diffs) throws IOException {
-    return work.merge()
-        ? at.merges().groups(at.locks().noted(at.store().get(volume)), diffs)
-        : diffs.stream().map(List::of).toList();
+  /** The points that the other archive gets. The diffs between them are merged (rule R2). */
+  private LongPredicate stays() throws IOException {
+    return work.merge() ? at.merges().stays(at.locks().noted(at.store().get(volume))) : _ -> true;
   }
 
   /**
@@ -257,11 +265,13 @@ final class Replication {
     }
   }
 
-  /** Returns false if the other archive has other points in that place. */
+  /** Returns false if the other archive has other points in that place, or cannot get the diff. */
   private boolean offer(
       WdiffTransfer transfer, DiffSidecar sidecar, WdiffTransfer.File file, long upTo)
       throws RefusedException, IOException, InterruptedException {
     operation.checkpoint();
+    // Earlier releases merged diffs whose sidecar does not fit into a message.
+    if (sidecar.encode().length > FrameCodec.HEAD_BYTES_MAX * 3 / 4) return false;
     WdiffVerdict verdict = transfer.offer(sidecar, file);
     // The first damage may come from the network, so try once more.
     if (verdict.verdict() == WdiffVerdict.Verdict.DAMAGED) verdict = transfer.offer(sidecar, file);

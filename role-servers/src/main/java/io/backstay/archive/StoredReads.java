@@ -47,7 +47,7 @@ record StoredReads(
   private StoredBlocks ofDiff(ReadBlocks wanted, String sidecarName) throws IOException {
     DiffStore diffs = histories.of(wanted.volume());
     Optional<KeptDiff> kept =
-        diffs.all().stream()
+        diffs.all().touching(wanted.gid(), wanted.gid()).stream()
             .filter(one -> DiffSidecar.name(one.session().number(), one.diff()).equals(sidecarName))
             .findFirst();
     Optional<DiffStore.Pin> pinned = kept.flatMap(one -> diffs.pin(List.of(one)));
@@ -61,7 +61,7 @@ record StoredReads(
   /** A later point may have the same block if the wanted point is gone here. */
   private StoredBlocks ofPoint(ArchiveVolume volume, ReadBlocks wanted)
       throws RefusedException, IOException {
-    List<Point> there = points.of(volume).points(wanted.gid(), 0, 1);
+    List<Point> there = points.of(volume).between(wanted.gid(), Long.MAX_VALUE);
     if (there.isEmpty()) return none(wanted);
     try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
       return new StoredBlocks(

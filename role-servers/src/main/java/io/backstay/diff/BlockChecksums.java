@@ -3,12 +3,18 @@ package io.backstay.diff;
 import io.backstay.model.Bytes;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Optional;
 import java.util.zip.CRC32C;
 
-/** Computes the CRC32C of each {@link Payload#BLOCK_BYTES} of a stream. */
+/** Computes the CRC32C of each {@link Payload#CHECKSUM_BLOCK} of a stream. */
 final class BlockChecksums {
   private final CRC32C crc = new CRC32C();
-  private final Column whole = new Column();
+  private Column whole = new Column();
+
+  /** Present once the checksums are too many to keep: the checksums of the checksums. */
+  private Optional<BlockChecksums> ofTable = Optional.empty();
+
   private long bytes;
 
   /** Adds the buffer's bytes from its position to its limit. Neither of the two changes. */
@@ -21,10 +27,29 @@ final class BlockChecksums {
       from.position(from.position() + now);
       bytes += now;
       if (now == left) {
-        whole.addInt((int) crc.getValue());
+        if (ofTable.isPresent()) ofTable.get().add(encoded((int) crc.getValue()));
+        else whole.addInt((int) crc.getValue());
         crc.reset();
       }
     }
+  }
+
+  /** A checksum as it is stored. */
+  static ByteBuffer encoded(int checksum) {
+    return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN).putInt(0, checksum);
+  }
+
+  /** Forgets the checksums so far and from now on, and keeps only those of a table of them. */
+  void summarise() {
+    if (ofTable.isPresent()) return;
+    ofTable = Optional.of(new BlockChecksums());
+    ofTable.get().add(whole.toBytes().view());
+    whole = new Column();
+  }
+
+  /** Present after {@link #summarise}. It covers the complete blocks. */
+  Optional<BlockChecksums> ofTable() {
+    return ofTable;
   }
 
   long bytes() {

@@ -1,5 +1,7 @@
 package io.backstay.diff;
 
+import static io.backstay.wire.Payload.CHECKSUM_BLOCK;
+
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
@@ -105,10 +107,19 @@ public final class SortedDiffReader implements DiffSource {
       }
       case Reading.End() -> {
         over = true;
-        if (in.take(1).hasRemaining()) throw malformed("there are bytes after the end pack");
+        skipTable();
       }
       case Reading.Invalid(String found) -> throw malformed(found);
     }
+  }
+
+  /** Nothing may follow the end pack, except a {@link io.backstay.wdiff.DiffSidecar.Table}. */
+  private void skipTable() throws IOException {
+    long blocks = Math.ceilDiv(in.position(), CHECKSUM_BLOCK);
+    long end = blocks * (CHECKSUM_BLOCK + Integer.BYTES);
+    if (!in.take(1).hasRemaining()) return;
+    if (!in.skip(end - in.position()) || in.take(1).hasRemaining())
+      throw malformed("there are bytes after the end pack");
   }
 
   @Override

@@ -4,16 +4,20 @@ import io.backstay.diff.PackSlot.Part;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
 import io.backstay.seam.Time;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffPack;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Payload;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Writes a sorted wdiff sequentially, pack by pack, and computes the data for its sidecar. The same
@@ -33,11 +37,17 @@ public final class SortedDiffWriter implements DiffWriter {
   /** 1 GiB. So the diff stays small if a volume of many TiB is discarded at once. */
   private static final int LONG_RECORD_SECTORS = 1 << 21;
 
+  /** A sidecar must fit into one message, together with its cuts. */
+  public static final int LISTED_BYTES_MAX = 256 << 10;
+
   private final DiffOutput out;
   private final Compression compression;
   private final Packing packing;
   private final BlockChecksums checksums = new BlockChecksums();
-  private final Column firstSectors = new Column();
+  private Column firstSectors = new Column();
+  private int packCount;
+  private long listedBytesMax = Long.MAX_VALUE;
+  private Optional<DiffSidecar.Table> table = Optional.empty();
   private long endSectors;
   private boolean finished;
 
@@ -45,6 +55,17 @@ public final class SortedDiffWriter implements DiffWriter {
   public SortedDiffWriter(DiffOutput out, SessionUuid uuid, Compression compression)
       throws IOException {
     this(out, uuid, compression, new Packing.Alone(new PackSlot(compression)));
+  }
+
+  /**
+   * As above, in the caller's memory.
+   *
+   * @param memory direct, at least {@link #MEMORY_BYTES}
+   */
+  public SortedDiffWriter(
+      DiffOutput out, SessionUuid uuid, Compression compression, ByteBuffer memory)
+      throws IOException {
+    this(out, uuid, compression, new Packing.Alone(new PackSlot(compression, memory)));
   }
 
   /**
@@ -76,6 +97,7 @@ public final class SortedDiffWriter implements DiffWriter {
       throws IOException {
     SortedDiffWriter writer =
         new SortedDiffWriter(out, compression, new Packing.Alone(new PackSlot(compression)));
+    writer.allowTable(LISTED_BYTES_MAX);
     boolean read = false;
     try {
       writer.readAgain(written);
@@ -93,7 +115,7 @@ public final class SortedDiffWriter implements DiffWriter {
       for (int packs = 0; reader.position() < bytes; packs = reader.packs()) {
         Stretch stretch = reader.next().orElseThrow(() -> new IOException(in.name() + " is whole"));
         if (stretch.record().dataBytes() > 0) reader.stored();
-        if (reader.packs() > packs) firstSectors.addLong(stretch.offsetSectors());
+        if (reader.packs() > packs) addPack(stretch.offsetSectors());
         endSectors = stretch.endSectors();
       }
     }
@@ -181,6 +203,49 @@ public final class SortedDiffWriter implements DiffWriter {
     finished = true;
   }
 
+  /**
+   * Lets the wdiff grow to any size, in constant memory. The caller must end with {@link
+   * #finish(DiffDraft)}.
+   *
+   * @param bytesMax if the sidecar would need more for checksums and packs, the wdiff gets a table
+   */
+  public void allowTable(long bytesMax) {
+    listedBytesMax = bytesMax;
+  }
+
+  /**
+   * Ends the wdiff, and appends the table of its checksums if it needs one. For this, the wdiff is
+   * read again, and compared with what was written.
+   *
+   * @param draft the output of this writer
+   */
+  public void finish(DiffDraft draft) throws IOException {
+    finish();
+    if (checksums.ofTable().isEmpty()) return;
+    write(ByteBuffer.allocate(Math.floorMod(-checksums.bytes(), Payload.CHECKSUM_BLOCK)));
+    draft.settle();
+    BlockChecksums written = new BlockChecksums();
+    ByteBuffer window = BufferPool.aligned(16 * Payload.CHECKSUM_BLOCK);
+    try (BlockDevice file = draft.open()) {
+      for (long at = 0; at < checksums.bytes(); at += window.limit()) {
+        file.read(
+            at, window.clear().limit((int) Math.min(window.capacity(), checksums.bytes() - at)));
+        for (int checksum : Payload.checksumsOf(window.flip().duplicate())) {
+          written.add(BlockChecksums.encoded(checksum));
+          out.write(BlockChecksums.encoded(checksum));
+        }
+      }
+    }
+    if (!written.checksums().equals(checksums()))
+      throw new IOException("a new wdiff does not read back as it was written");
+    table = Optional.of(new DiffSidecar.Table(checksums.bytes(), packCount));
+  }
+
+  /** Present after {@link #finish(DiffDraft)}, if the wdiff is large. */
+  public Optional<DiffSidecar.Table> table() {
+    return table;
+  }
+
   @Override
   public Compression.Type compression() {
     return compression.type();
@@ -188,7 +253,7 @@ public final class SortedDiffWriter implements DiffWriter {
 
   @Override
   public long fileBytes() {
-    return checksums.bytes();
+    return checksums.bytes() + table.map(_ -> checksums.ofTable().orElseThrow().bytes()).orElse(0L);
   }
 
   /** First address of each written pack, in sectors, in the format of a sidecar. */
@@ -198,7 +263,7 @@ public final class SortedDiffWriter implements DiffWriter {
 
   /** CRC32C of each 64 KiB written, in the format of a sidecar. */
   public Bytes checksums() {
-    return checksums.checksums();
+    return checksums.ofTable().orElse(checksums).checksums();
   }
 
   @Override
@@ -207,8 +272,19 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   private void write(PackSlot pack) throws IOException {
-    firstSectors.addLong(pack.firstSector());
+    addPack(pack.firstSector());
     write(pack.encoded());
+  }
+
+  private void addPack(long firstSector) {
+    packCount++;
+    long blocks = checksums.bytes() / Payload.CHECKSUM_BLOCK;
+    if ((long) Long.BYTES * packCount + Integer.BYTES * blocks <= listedBytesMax) {
+      firstSectors.addLong(firstSector);
+      return;
+    }
+    checksums.summarise();
+    firstSectors = new Column();
   }
 
   private void write(ByteBuffer bytes) throws IOException {

@@ -6,7 +6,6 @@ import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /** A stored wdiff, compared with its sidecar block by block. */
@@ -16,7 +15,7 @@ final class StoredSource implements DiffInput.Source {
   private final String name;
   private final BlockDevice device;
   private final long fileBytes;
-  private final ByteBuffer checksums;
+  private final DiffChecksums checksums;
   private final CRC32C crc = new CRC32C();
   private long offset;
 
@@ -27,7 +26,7 @@ final class StoredSource implements DiffInput.Source {
     this.name = name;
     this.device = device;
     this.fileBytes = sidecar.fileBytes();
-    this.checksums = sidecar.checksums().view().order(ByteOrder.LITTLE_ENDIAN);
+    this.checksums = new DiffChecksums(sidecar);
     if (device.sizeBytes() != fileBytes)
       throw new CorruptDiffException(
           "%s has %d bytes, its sidecar says %d".formatted(name, device.sizeBytes(), fileBytes));
@@ -48,7 +47,7 @@ final class StoredSource implements DiffInput.Source {
       crc.reset();
       crc.update(window.slice(from, length));
       int block = (int) ((offset + from) / Payload.CHECKSUM_BLOCK);
-      int expected = checksums.getInt(Integer.BYTES * block);
+      int expected = checksums.of(block, device::read);
       if ((int) crc.getValue() != expected)
         throw new CorruptDiffException(
             "%s: %d bytes at %d have CRC32C %08x, its sidecar says %08x"

@@ -2,6 +2,7 @@ package io.backstay.history;
 
 import io.backstay.model.Cut;
 import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
 import io.backstay.wdiff.DiffSidecar;
@@ -9,8 +10,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.zip.CRC32C;
@@ -45,36 +46,37 @@ final class AppliedCuts {
   /** Number of cuts that are written with one sync. */
   private static final int CUTS_AT_ONCE = 20_000;
 
+  /** The file is read in parts of this size, which is a multiple of 4096 and of an entry. */
+  private static final int PART_BYTES = 2048 * ENTRY_BYTES;
+
   private final Directory directory;
+  private final ChainMemory memory;
   private final Guard lock = new Guard();
 
-  /** The content of the file, after its first use. Few requests need it. */
-  private Optional<ByteBuffer> content = Optional.empty();
+  /** The gids in each part of the file, after its first use. */
+  private Optional<List<LongSummaryStatistics>> parts = Optional.empty();
 
-  /** The greatest gid in the file; -1 if it has no cuts. */
-  private OptionalLong greatestGid = OptionalLong.empty();
-
-  AppliedCuts(Directory directory) {
+  AppliedCuts(Directory directory, ChainMemory memory) {
     this.directory = directory;
+    this.memory = memory;
   }
 
   /** The mark of a cut. Empty if the cut is not known. */
   OptionalLong mark(int session, long gid) throws IOException {
     try (var _ = lock.hold()) {
-      return markAlone(session, gid);
+      if (parts.isEmpty()) parts = Optional.of(survey());
+      for (int number = parts.get().size() - 1; number >= 0; number--) {
+        LongSummaryStatistics gids = parts.get().get(number);
+        if (gid < gids.getMin() || gid > gids.getMax()) continue;
+        ByteBuffer in = part(number);
+        for (int at = in.limit() - ENTRY_BYTES; at >= 0; at -= ENTRY_BYTES) {
+          boolean found = in.getLong(at + 8) == gid && in.getInt(at + 4) == session;
+          if (found && in.getInt(at) == checksum(in, at))
+            return OptionalLong.of(in.getLong(at + 16));
+        }
+      }
+      return OptionalLong.empty();
     }
-  }
-
-  private OptionalLong markAlone(int session, long gid) throws IOException {
-    if (greatestGid.isEmpty()) greatestGid = OptionalLong.of(greatestGid(load()));
-    if (gid > greatestGid.getAsLong()) return OptionalLong.empty();
-    if (content.isEmpty()) content = Optional.of(load());
-    ByteBuffer in = content.get();
-    for (int at = in.limit() - ENTRY_BYTES; at >= 0; at -= ENTRY_BYTES) {
-      boolean found = in.getLong(at + 8) == gid && in.getInt(at + 4) == session;
-      if (found && in.getInt(at) == checksum(in, at)) return OptionalLong.of(in.getLong(at + 16));
-    }
-    return OptionalLong.empty();
   }
 
   /** Empty if the diff is not known (rule X2). */
@@ -93,35 +95,58 @@ final class AppliedCuts {
         : Optional.empty();
   }
 
-  private static long greatestGid(ByteBuffer in) {
-    long greatest = -1;
-    for (int at = 0; at < in.limit(); at += ENTRY_BYTES) {
-      if (in.getInt(at) == checksum(in, at)) greatest = Math.max(greatest, in.getLong(at + 8));
+  private List<LongSummaryStatistics> survey() throws IOException {
+    List<LongSummaryStatistics> found = new ArrayList<>();
+    long bytes = sizeBytes();
+    for (int number = 0; (long) number * PART_BYTES < bytes; number++) {
+      ByteBuffer in = part(number);
+      LongSummaryStatistics gids = new LongSummaryStatistics();
+      for (int at = 0; at < in.limit(); at += ENTRY_BYTES)
+        if (in.getInt(at) == checksum(in, at)) gids.accept(in.getLong(at + 8));
+      found.add(gids);
     }
-    return greatest;
+    return found;
   }
 
-  /** Reads all complete entries. */
-  private ByteBuffer load() throws IOException {
-    byte[] bytes = directory.has(NAME) ? directory.read(NAME) : new byte[0];
+  private long sizeBytes() throws IOException {
+    return directory.has(NAME) ? directory.sizeBytes(NAME) : 0;
+  }
+
+  /** The complete entries of one part. */
+  private ByteBuffer part(int number) throws IOException {
+    byte[] bytes = memory.applied.get(new ChainMemory.Owned<>(this, number), () -> read(number));
     return ByteBuffer.wrap(bytes)
         .order(ByteOrder.LITTLE_ENDIAN)
         .limit(bytes.length - bytes.length % ENTRY_BYTES);
   }
 
+  private byte[] read(int number) throws IOException {
+    try (BlockDevice file = directory.openDevice(NAME)) {
+      long position = (long) number * PART_BYTES;
+      int bytes = Math.clamp(file.sizeBytes() - position, 0, PART_BYTES);
+      return bytes == 0 ? new byte[0] : memory.reads.read(file, position, bytes);
+    }
+  }
+
   /** Records the cuts of diffs that are about to be deleted. Durable when this returns. */
-  void record(Collection<KeptDiff> diffs) throws IOException {
+  void record(List<KeptDiff> diffs) throws IOException {
     List<Cut> cuts = new ArrayList<>();
     for (KeptDiff kept : diffs) {
-      String name = kept.sidecarName();
-      DiffSidecar sidecar = DiffSidecar.decodeTwice(name, directory.read(name));
-      cuts.add(sidecar.begin());
-      cuts.addAll(sidecar.cuts());
+      if (cuts.isEmpty() || !cuts.getLast().equals(kept.begin())) cuts.add(kept.begin());
+      cuts.addAll(cutsOf(kept));
       if (cuts.size() < CUTS_AT_ONCE) continue;
       append(cuts);
       cuts.clear();
     }
     append(cuts);
+  }
+
+  private List<Cut> cutsOf(KeptDiff kept) throws IOException {
+    try {
+      return kept.cuts() == 1 ? List.of(kept.end()) : kept.sidecar(directory).cuts();
+    } catch (DamagedDiffException e) {
+      return List.of(kept.end());
+    }
   }
 
   private void append(List<Cut> all) throws IOException {
@@ -133,8 +158,8 @@ final class AppliedCuts {
 
   private void appendAlone(List<Cut> all) throws IOException {
     List<Cut> cuts = all.subList(Math.max(0, all.size() - ENTRIES_MAX), all.size());
-    content = Optional.empty();
-    greatestGid = OptionalLong.empty();
+    parts = Optional.empty();
+    memory.forget(this);
     shorten();
     boolean isNew = !directory.has(NAME);
     try (AppendFile file = directory.append(NAME)) {
@@ -156,10 +181,9 @@ final class AppliedCuts {
 
   /** Removes the older half if there are too many entries. */
   private void shorten() throws IOException {
-    if (!directory.has(NAME)) return;
+    if (sizeBytes() / ENTRY_BYTES <= ENTRIES_MAX) return;
     byte[] bytes = directory.read(NAME);
     int entries = bytes.length / ENTRY_BYTES;
-    if (entries <= ENTRIES_MAX) return;
     byte[] newer = new byte[entries / 2 * ENTRY_BYTES];
     System.arraycopy(bytes, (entries - entries / 2) * ENTRY_BYTES, newer, 0, newer.length);
     directory.publish(NAME, newer);

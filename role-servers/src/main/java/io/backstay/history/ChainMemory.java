@@ -1,5 +1,7 @@
 package io.backstay.history;
 
+import io.backstay.seam.Guard;
+import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -30,8 +32,14 @@ public final class ChainMemory {
   private static final long PAYLOAD_BYTES = 16 << 20;
   private static final long PAGE_BYTES = 8 << 20;
 
-  /** Approximate size of an extent in memory. */
-  private static final int EXTENT_BYTES = 96;
+  private static final long APPLIED_BYTES = 1 << 20;
+  private static final long SEGMENT_BYTES = 6 << 20;
+  private static final long SIDECAR_BYTES = 6 << 20;
+
+  /** Approximate sizes in memory. */
+  private static final int CUT_BYTES = 250;
+
+  private static final int SIDECAR_BASE_BYTES = 1000;
 
   private final int blocksKept;
   private final BlockMemory memory;
@@ -45,8 +53,33 @@ public final class ChainMemory {
       new SharedCache<>(PAYLOAD_BYTES, payload -> payload.length);
 
   /** Pages of indexes. */
-  final SharedCache<Owned<Long>, List<Extent>> pages =
-      new SharedCache<>(PAGE_BYTES, page -> (long) page.size() * EXTENT_BYTES);
+  final SharedCache<Owned<Long>, ByteBuffer> pages =
+      new SharedCache<>(PAGE_BYTES, page -> ExtentIndex.PAGE_BYTES);
+
+  /** Parts of the lists of diffs. */
+  final SharedCache<Segment, SegmentFormat.Entries> segments =
+      new SharedCache<>(SEGMENT_BYTES, SegmentFormat.Entries::sizeBytes);
+
+  /** Sidecars of merged diffs, by {@link KeptDiff#identity}. */
+  final SharedCache<Long, DiffSidecar> merged =
+      new SharedCache<>(
+          SIDECAR_BYTES,
+          sidecar ->
+              SIDECAR_BASE_BYTES
+                  + (long) sidecar.cuts().size() * CUT_BYTES
+                  + sidecar.checksums().size()
+                  + sidecar.packs().size());
+
+  /** What is needed to read a diff, by its rank in a chain. */
+  final SharedCache<Owned<Integer>, DiffFiles.Source> sources =
+      new SharedCache<>(SIDECAR_BYTES, source -> SIDECAR_BASE_BYTES + source.sizeBytes());
+
+  /** Parts of the files of applied cuts. */
+  final SharedCache<Owned<Integer>, byte[]> applied =
+      new SharedCache<>(APPLIED_BYTES, part -> part.length);
+
+  /** Held while a window is staged, which takes 16 MiB. */
+  final Guard staging = new Guard();
 
   final BlockReads reads = new BlockReads();
   final BlockReads runs = new BlockReads(RUNS_AT_A_TIME, RUN_BLOCKS_MAX * Payload.CHECKSUM_BLOCK);
@@ -85,6 +118,15 @@ public final class ChainMemory {
     blocks.forget(key -> key.owner.equals(owner));
     payloads.forget(key -> key.owner.equals(owner));
     pages.forget(key -> key.owner.equals(owner));
+    sources.forget(key -> key.owner.equals(owner));
+    applied.forget(key -> key.owner.equals(owner));
+  }
+
+  /** Empties the caches that belong to no reader, so that an idle archive stays small. */
+  public void trim() {
+    segments.forget(_ -> true);
+    merged.forget(_ -> true);
+    applied.forget(_ -> true);
   }
 
   /**

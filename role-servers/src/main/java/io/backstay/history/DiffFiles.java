@@ -1,5 +1,7 @@
 package io.backstay.history;
 
+import io.backstay.diff.CorruptDiffException;
+import io.backstay.diff.DiffChecksums;
 import io.backstay.history.ChainMemory.Owned;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Guard;
@@ -8,8 +10,8 @@ import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -26,24 +28,16 @@ import org.slf4j.LoggerFactory;
  * sidecar before it is used (rule X3). Neighbouring records are in the same block, and recently
  * read blocks are cached. So a sequential read of the volume reads each wdiff once.
  *
- * <p>All readers share the memory ({@link ChainMemory}). The checksums are in a temporary file. A
- * limited number of wdiffs stay open; others are opened for each block.
+ * <p>All readers share the memory ({@link ChainMemory}). A sidecar is read when the first block of
+ * its diff is needed. A limited number of wdiffs stay open; others are opened for each block.
  */
 final class DiffFiles implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(DiffFiles.class);
   private static final int OPEN_MAX = 512;
-  private static final long SUM_CACHE_BYTES = 1 << 20;
 
   private final DiffStore.Pin pin;
   private final List<KeptDiff> chain;
   private final ChainMemory memory;
-  private final PageFile sums;
-
-  /** Number of the first checksum of each diff. */
-  private final long[] firstSum;
-
-  /** The last requested block of each diff. */
-  private final int[] newest;
 
   /** Whether there was a sequential read of the volume. */
   private final AtomicBoolean walked = new AtomicBoolean();
@@ -53,56 +47,60 @@ final class DiffFiles implements Closeable {
 
   private final Guard opening = new Guard();
   private final Map<Integer, BlockDevice> open = new HashMap<>();
-  private final SharedCache<Long, ByteBuffer> sumPages =
-      new SharedCache<>(SUM_CACHE_BYTES, page -> PageFile.PAGE_BYTES);
 
   /** A block of 64 KiB of a wdiff. */
   record Place(int rank, int block) {}
 
-  private DiffFiles(
-      DiffStore.Pin pin, List<KeptDiff> chain, ChainMemory memory, PageFile sums, long[] firstSum) {
-    this.pin = pin;
-    this.chain = chain;
-    this.memory = memory;
-    this.sums = sums;
-    this.firstSum = firstSum;
-    this.newest = new int[chain.size()];
+  /** A diff with the checksums of its blocks. */
+  static final class Source {
+    private final KeptDiff kept;
+    private final DiffChecksums checksums;
+
+    /** The last requested block. */
+    private int newest;
+
+    private Source(KeptDiff kept, DiffSidecar sidecar) {
+      this.kept = kept;
+      this.checksums = new DiffChecksums(sidecar);
+    }
+
+    int sizeBytes() {
+      return checksums.sizeBytes();
+    }
   }
 
   /**
-   * @param pin owned by this object afterwards, also if this throws
+   * @param pin protects the chain until this is closed
    */
-  static DiffFiles open(DiffStore.Pin pin, List<KeptDiff> chain, ChainMemory memory)
-      throws IOException {
-    long[] firstSum = new long[chain.size() + 1];
-    boolean opened = false;
-    try (PageFile.Writing writing =
-        new PageFile.Writing(pin.scratch(), pin.scratchName("sums"), Integer.BYTES)) {
-      for (int rank = 0; rank < chain.size(); rank++) {
-        DiffSidecar sidecar = pin.sidecar(chain.get(rank));
-        ByteBuffer checksums =
-            ByteBuffer.wrap(sidecar.checksums().toArray()).order(ByteOrder.LITTLE_ENDIAN);
-        while (checksums.hasRemaining()) writing.next().putInt(checksums.getInt());
-        firstSum[rank + 1] = writing.entries();
-      }
-      DiffFiles files = new DiffFiles(pin, chain, memory, writing.finish(memory.reads), firstSum);
-      opened = true;
-      return files;
-    } finally {
-      if (!opened) pin.close();
-    }
+  DiffFiles(DiffStore.Pin pin, List<KeptDiff> chain, ChainMemory memory) {
+    this.pin = pin;
+    this.chain = chain;
+    this.memory = memory;
   }
 
   ChainMemory memory() {
     return memory;
   }
 
-  List<KeptDiff> chain() {
-    return chain;
+  KeptDiff diff(int rank) throws IOException {
+    return source(rank).kept;
   }
 
-  DiffStore.Pin pin() {
-    return pin;
+  private Source source(int rank) throws IOException {
+    return memory.sources.get(
+        new Owned<>(this, rank),
+        () -> {
+          try {
+            KeptDiff kept = chain.get(rank);
+            return new Source(kept, pin.sidecar(kept));
+          } catch (UncheckedIOException e) {
+            throw e.getCause();
+          }
+        });
+  }
+
+  private int blocks(int rank) throws IOException {
+    return (int) Math.ceilDiv(diff(rank).fileBytes(), Payload.CHECKSUM_BLOCK);
   }
 
   /**
@@ -112,7 +110,7 @@ final class DiffFiles implements Closeable {
    * @throws DamagedDiffException if they do not match the sidecar, or if the wdiff is too short
    */
   ByteBuffer read(int rank, long position, ByteBuffer into) throws IOException {
-    KeptDiff kept = chain.get(rank);
+    KeptDiff kept = diff(rank);
     int bytes = into.remaining();
     if (position + bytes > kept.fileBytes())
       throw new DamagedDiffException(
@@ -132,8 +130,9 @@ final class DiffFiles implements Closeable {
   private void useBlock(int rank, long position, SharedCache.Reader<ByteBuffer> reader)
       throws IOException {
     int number = (int) (position / Payload.CHECKSUM_BLOCK);
-    boolean goesOn = number == newest[rank] + 1;
-    newest[rank] = number;
+    Source source = source(rank);
+    boolean goesOn = number == source.newest + 1;
+    source.newest = number;
     // Keep the previous block: a parallel read of a neighbouring range may still need it.
     if (goesOn && number > 1) memory.blocks.usedUp(mine(new Place(rank, number - 2)));
     memory.blocks.use(mine(new Place(rank, number)), () -> load(rank, number), reader);
@@ -148,9 +147,9 @@ final class DiffFiles implements Closeable {
     return memory.blocks.isThere(mine(place));
   }
 
-  /** The blocks that contain these bytes of a wdiff, up to its end. */
+  /** The blocks that contain these bytes of a wdiff. */
   List<Place> places(int rank, long position, int bytes) {
-    long end = Math.min(position + bytes, chain.get(rank).fileBytes());
+    long end = position + bytes;
     List<Place> places = new ArrayList<>();
     for (long at = position; at < end; at += Payload.CHECKSUM_BLOCK - at % Payload.CHECKSUM_BLOCK)
       places.add(new Place(rank, (int) (at / Payload.CHECKSUM_BLOCK)));
@@ -160,7 +159,7 @@ final class DiffFiles implements Closeable {
   /** Reads all diffs and compares them with their checksums. */
   void compareAll() throws IOException {
     for (int rank = 0; rank < chain.size(); rank++) {
-      long blocks = firstSum[rank + 1] - firstSum[rank];
+      int blocks = blocks(rank);
       for (int number = 0; number < blocks; number++) memory.giveBack(List.of(load(rank, number)));
     }
   }
@@ -172,9 +171,9 @@ final class DiffFiles implements Closeable {
    */
   void fetch(Place first) throws IOException {
     if (walked.compareAndSet(false, true)) memory.walking(chain.size());
-    long blocks = firstSum[first.rank + 1] - firstSum[first.rank];
+    int blocks = blocks(first.rank);
     int ahead = memory.runBlocks();
-    int number = (int) Math.min(ahead - (first.rank + first.block) % ahead, blocks - first.block);
+    int number = Math.min(ahead - (first.rank + first.block) % ahead, blocks - first.block);
     List<Owned<Place>> run = new ArrayList<>();
     for (int i = 0; i < number; i++) run.add(mine(new Place(first.rank, first.block + i)));
     memory.blocks.fetch(run, claimed -> load(first.rank, first.block, claimed, memory.runs));
@@ -195,8 +194,7 @@ final class DiffFiles implements Closeable {
    */
   void readOn(Place last, Time time) {
     Place next = new Place(last.rank, last.block + 1);
-    boolean isBehindEnd = firstSum[next.rank] + next.block == firstSum[next.rank + 1];
-    if (isBehindEnd || memory.blocks.isKnown(mine(next))) return;
+    if (memory.blocks.isKnown(mine(next)) || isAfterEnd(next)) return;
     readingOn.register();
     time.fork(
         "read on",
@@ -207,6 +205,14 @@ final class DiffFiles implements Closeable {
             readingOn.arriveAndDeregister();
           }
         });
+  }
+
+  private boolean isAfterEnd(Place place) {
+    try {
+      return place.block >= blocks(place.rank);
+    } catch (IOException e) {
+      return true; // The thread that needs the data meets the same error.
+    }
   }
 
   /** Waits until all reads of {@link #readOn} have ended. */
@@ -231,15 +237,16 @@ final class DiffFiles implements Closeable {
   }
 
   private void load(int rank, int first, List<ByteBuffer> into, BlockReads by) throws IOException {
-    KeptDiff kept = chain.get(rank);
+    Source source = source(rank);
+    KeptDiff kept = source.kept;
     long position = (long) first * Payload.CHECKSUM_BLOCK;
     long bytes = Math.min((long) into.size() * Payload.CHECKSUM_BLOCK, kept.fileBytes() - position);
-    load(rank, position, (int) bytes, into, by);
+    load(rank, kept, position, (int) bytes, into, by);
     CRC32C crc = new CRC32C();
     for (int i = 0; i < into.size(); i++) {
       crc.reset();
       crc.update(into.get(i).duplicate());
-      int expected = sum(firstSum[rank] + first + i);
+      int expected = checksum(rank, source, first + i);
       if ((int) crc.getValue() != expected)
         throw new DamagedDiffException(
             kept,
@@ -248,42 +255,55 @@ final class DiffFiles implements Closeable {
     }
   }
 
-  private void load(int rank, long position, int bytes, List<ByteBuffer> into, BlockReads by)
-      throws IOException {
-    BlockDevice device = device(rank);
+  private int checksum(int rank, Source source, int block) throws IOException {
     try {
-      if (device.sizeBytes() != chain.get(rank).fileBytes())
+      return source.checksums.of(
+          block,
+          (position, into) -> {
+            load(rank, source.kept, position, into.remaining(), List.of(into), memory.reads);
+            into.position(into.limit());
+          });
+    } catch (CorruptDiffException e) {
+      throw new DamagedDiffException(source.kept, e);
+    }
+  }
+
+  private void load(
+      int rank, KeptDiff kept, long position, int bytes, List<ByteBuffer> into, BlockReads by)
+      throws IOException {
+    BlockDevice device = device(rank, kept);
+    try {
+      if (device.sizeBytes() != kept.fileBytes())
         throw new DamagedDiffException(
-            chain.get(rank),
+            kept,
             position,
             "the file has %d bytes, its sidecar says %d"
-                .formatted(device.sizeBytes(), chain.get(rank).fileBytes()));
+                .formatted(device.sizeBytes(), kept.fileBytes()));
       by.read(device, position, bytes, into);
     } finally {
       release(rank, device);
     }
   }
 
-  private BlockDevice device(int rank) throws IOException {
+  private BlockDevice device(int rank, KeptDiff kept) throws IOException {
     try (var _ = opening.hold()) {
       BlockDevice known = open.get(rank);
       if (known != null) return known;
-      BlockDevice device = pin.open(chain.get(rank));
-      if (open.size() < OPEN_MAX) open.put(rank, device);
+    }
+    BlockDevice device = pin.open(kept);
+    try (var _ = opening.hold()) {
+      // It is not worth keeping a diff open that is read in one go.
+      boolean isShort = kept.fileBytes() <= Payload.CHECKSUM_BLOCK;
+      if (!isShort && open.size() < OPEN_MAX) open.putIfAbsent(rank, device);
       return device;
     }
   }
 
   private void release(int rank, BlockDevice device) throws IOException {
     try (var _ = opening.hold()) {
-      if (!device.equals(open.get(rank))) device.close();
+      if (device.equals(open.get(rank))) return;
     }
-  }
-
-  private int sum(long number) throws IOException {
-    long page = number / sums.entriesInPage();
-    ByteBuffer entries = sumPages.get(page, () -> sums.read(page));
-    return entries.getInt((int) (number % sums.entriesInPage()) * Integer.BYTES);
+    device.close();
   }
 
   @Override
@@ -296,8 +316,6 @@ final class DiffFiles implements Closeable {
     }
     memory.forget(this);
     if (walked.compareAndSet(true, false)) memory.walking(-chain.size());
-    all.add(sums);
-    all.add(pin);
     closeAll(all);
   }
 

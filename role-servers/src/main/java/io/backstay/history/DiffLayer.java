@@ -15,75 +15,59 @@ import java.util.Optional;
  * A chain of diffs as one layer over an image: shows which data the diffs contain, and reads them
  * (rule X8).
  *
- * <p>The headers of all diffs are merged once into an index file; the newest data win. Data are
- * read when needed. So memory does not grow with the number or size of the diffs. At most {@link
- * #MERGED_AT_ONCE} diffs are merged at a time, in several rounds if there are more. The diffs stay
- * readable until the layer is closed, even if a merge or an apply replaces them.
+ * <p>The chain is covered by a few dozen {@link ExtentIndexes indexes}, most of which are stored. A
+ * range is looked up in each of them, and the newest data wins. Data is read when it is needed. So
+ * neither memory nor the time to open a layer grows with the number of diffs (rule G2). The diffs
+ * stay readable until the layer is closed, even if a merge or an apply replaces them.
  */
 public final class DiffLayer implements Closeable {
-  /** Each diff needs memory for the header of one pack. */
-  private static final int MERGED_AT_ONCE = 128;
-
+  private final DiffStore.Pin pin;
   private final DiffFiles files;
-  private final ExtentIndex index;
+  private final List<ExtentIndexes.Part> parts;
+  private final Staging staging;
   private final Unpacking payloads;
+  private final boolean isLong;
 
-  private DiffLayer(DiffFiles files, ExtentIndex index) {
+  private DiffLayer(DiffStore.Pin pin, DiffFiles files, List<ExtentIndexes.Part> parts, int diffs) {
+    this.pin = pin;
     this.files = files;
-    this.index = index;
-    this.payloads = new Unpacking(files);
+    this.parts = parts;
+    this.staging = new Staging(files, this, pin);
+    this.payloads = new Unpacking(files, staging);
+    this.isLong = diffs >= Staging.DIFFS_MIN;
   }
 
   /**
+   * Opens a chain, and builds those of its indexes that are missing.
+   *
    * @param pin protects these diffs; owned by the layer afterwards, also if this throws
    * @param chain oldest first
-   * @throws DamagedDiffException if the headers of a diff are damaged
+   * @throws DamagedDiffException if the headers of a diff had to be read and are damaged
    */
   public static DiffLayer open(DiffStore.Pin pin, List<KeptDiff> chain, ChainMemory memory)
       throws IOException {
-    DiffFiles files = DiffFiles.open(pin, List.copyOf(chain), memory);
-    boolean opened = false;
-    try {
-      DiffLayer layer = new DiffLayer(files, merge(files));
-      opened = true;
-      return layer;
-    } finally {
-      if (!opened) files.close();
-    }
+    return open(pin, Diffs.of(chain), memory, ExtentIndexes.Use.STORED);
   }
 
-  private static ExtentIndex merge(DiffFiles files) throws IOException {
-    List<ExtentIndex> merged = new ArrayList<>();
-    try {
-      for (int first = 0; first < files.chain().size(); first += MERGED_AT_ONCE) {
-        List<ExtentStream> streams = new ArrayList<>();
-        int end = Math.min(first + MERGED_AT_ONCE, files.chain().size());
-        for (int rank = first; rank < end; rank++) streams.add(new DiffScan(files, rank));
-        merged.add(write(files, streams));
-      }
-      if (merged.isEmpty()) return write(files, List.of());
-      while (merged.size() > 1) mergeOldest(files, merged);
-      return merged.removeFirst();
-    } finally {
-      DiffFiles.closeAll(merged);
-    }
-  }
-
-  /** Replaces the oldest indexes by one merged index. */
-  private static void mergeOldest(DiffFiles files, List<ExtentIndex> merged) throws IOException {
-    List<ExtentIndex> oldest = merged.subList(0, Math.min(MERGED_AT_ONCE, merged.size()));
-    ExtentIndex one = write(files, oldest.stream().map(ExtentIndex::stream).toList());
-    List<ExtentIndex> replaced = List.copyOf(oldest);
-    oldest.clear();
-    merged.addFirst(one);
-    DiffFiles.closeAll(replaced);
-  }
-
-  private static ExtentIndex write(DiffFiles files, List<? extends ExtentStream> oldestFirst)
+  /**
+   * As {@link #open}, but reads the headers of all diffs, and uses no stored index. For a caller
+   * that deletes the diffs afterwards (rule G1).
+   */
+  public static DiffLayer openFromDiffs(DiffStore.Pin pin, Diffs chain, ChainMemory memory)
       throws IOException {
-    DiffStore.Pin pin = files.pin();
-    return ExtentIndex.write(
-        pin.scratch(), pin.scratchName("index"), files.memory(), new ExtentMerge(oldestFirst));
+    return open(pin, chain, memory, ExtentIndexes.Use.TEMPORARY);
+  }
+
+  private static DiffLayer open(
+      DiffStore.Pin pin, Diffs chain, ChainMemory memory, ExtentIndexes.Use use)
+      throws IOException {
+    try {
+      List<ExtentIndexes.Part> parts = pin.indexes().cover(pin, chain, use);
+      return new DiffLayer(pin, new DiffFiles(pin, chain, memory), parts, chain.size());
+    } catch (IOException | RuntimeException e) {
+      pin.close();
+      throw e;
+    }
   }
 
   /**
@@ -97,9 +81,13 @@ public final class DiffLayer implements Closeable {
 
   /** First byte at or after {@code offset} that is in a diff. Empty if there is none. */
   public Optional<Long> nextHeld(long offset) throws IOException {
-    return index
-        .next(offset / LogLayout.SECTOR_BYTES)
-        .map(sector -> Math.max(offset, sector * LogLayout.SECTOR_BYTES));
+    long next = Long.MAX_VALUE;
+    for (ExtentIndexes.Part part : parts) {
+      Optional<Long> sector = part.next(offset / LogLayout.SECTOR_BYTES);
+      if (sector.isPresent()) next = Math.min(next, sector.get() * LogLayout.SECTOR_BYTES);
+      if (next <= offset) return Optional.of(offset);
+    }
+    return next == Long.MAX_VALUE ? Optional.empty() : Optional.of(next);
   }
 
   /**
@@ -108,7 +96,22 @@ public final class DiffLayer implements Closeable {
    * @param offset a multiple of 512
    */
   public long endOfZeroes(long offset) throws IOException {
-    return index.endOfZeroes(offset / LogLayout.SECTOR_BYTES) * LogLayout.SECTOR_BYTES;
+    long at = offset / LogLayout.SECTOR_BYTES;
+    for (long end; (end = endOfSomeZeroes(at)) > at; ) at = end;
+    return at * LogLayout.SECTOR_BYTES;
+  }
+
+  /**
+   * The end of the zeroes in the newest part that has this sector, or where a newer part begins.
+   */
+  private long endOfSomeZeroes(long sector) throws IOException {
+    long newer = Long.MAX_VALUE;
+    for (ExtentIndexes.Part part : parts.reversed()) {
+      long next = part.next(sector).orElse(Long.MAX_VALUE);
+      if (next == sector) return part.endOfZeroes(sector, newer);
+      newer = Math.min(newer, next);
+    }
+    return sector;
   }
 
   /**
@@ -120,7 +123,21 @@ public final class DiffLayer implements Closeable {
   public Overlay over(long offset, int lengthBytes) throws IOException {
     long from = offset / LogLayout.SECTOR_BYTES;
     return new Overlay(
-        offset, lengthBytes, index.within(from, from + lengthBytes / LogLayout.SECTOR_BYTES));
+        offset, lengthBytes, within(from, from + lengthBytes / LogLayout.SECTOR_BYTES));
+  }
+
+  /** The newest extents in a range of sectors, in order. */
+  List<Extent> within(long from, long to) throws IOException {
+    List<List<Extent>> found = new ArrayList<>();
+    for (ExtentIndexes.Part part : parts) {
+      List<Extent> its = part.within(from, to);
+      if (!its.isEmpty()) found.add(its);
+    }
+    if (found.size() <= 1) return found.isEmpty() ? List.of() : found.getFirst();
+    ExtentStream merged = new ExtentMerge(found.stream().map(ExtentStream::of).toList());
+    List<Extent> newest = new ArrayList<>();
+    for (Optional<Extent> extent; (extent = merged.next()).isPresent(); ) newest.add(extent.get());
+    return newest;
   }
 
   /** The data of the diffs in one range. Bit i of a mask stands for block i of 64 KiB. */
@@ -186,6 +203,8 @@ public final class DiffLayer implements Closeable {
      */
     public Fetch fetch(Time time) {
       List<BackgroundTask> reads = new ArrayList<>();
+      if (isLong && staging.prepare(offset / LogLayout.SECTOR_BYTES, extents.size(), time))
+        return new Fetch(reads);
       for (DiffFiles.Place place : payloads.places(extents)) {
         if (files.isThere(place)) files.readOn(place, time);
         else reads.add(new BackgroundTask("fetch", () -> files.tryToFetch(place), time));
@@ -225,6 +244,10 @@ public final class DiffLayer implements Closeable {
   @Override
   public void close() throws IOException {
     payloads.close();
-    DiffFiles.closeAll(List.of(index, files));
+    try (pin;
+        files;
+        staging) {
+      DiffFiles.closeAll(parts);
+    }
   }
 }

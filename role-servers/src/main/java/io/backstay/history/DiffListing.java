@@ -1,35 +1,29 @@
 package io.backstay.history;
 
 import io.backstay.chain.Diff;
-import io.backstay.model.Cut;
 import io.backstay.seam.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lists a directory of diffs when a process starts, and removes incomplete files: drafts, diffs
- * that a merge has replaced, and their sidecars.
+ * Finds out which diffs a directory has (rules G1 and G3). The names of the files decide: a stored
+ * segment is used only if they are exactly the names of its diffs. For all other diffs, the
+ * sidecars are read. So an index that is missing, damaged or outdated only costs time.
  *
- * <p>A wdiff is deleted only if another one in the directory replaces it. A wdiff without a sidecar
- * cannot result from a crash, because the sidecar is written first and deleted last. So this is
- * damage, and the file is kept for analysis.
+ * <p>A wdiff without a sidecar cannot result from a crash, because the sidecar is written first and
+ * deleted last. So this is damage, and the file is kept for analysis.
  *
  * <p>After a crash, there may be a sidecar without its diff, because the diff was being received or
  * deleted. For a hash backup, there is a draft then, or its cuts are in another diff or were
- * applied. Otherwise, its data are lost. If a diff of a log is lost, its sender notices that.
+ * applied. Otherwise, its data is lost. If a diff of a log is lost, its sender notices that.
  */
 final class DiffListing {
   static final String TEMPORARY = ".tmp";
@@ -40,139 +34,128 @@ final class DiffListing {
   private static final Logger LOG = LoggerFactory.getLogger(DiffListing.class);
 
   private final Directory directory;
-  private final List<KeptDiff> diffs = new ArrayList<>();
+  private final DiffSet diffs;
   private final UnreadableDiffs leftOut;
+  private final Recognition recognition;
+  private final List<KeptDiff> found = new ArrayList<>();
+  private final Set<Long> draftSizes = new HashSet<>();
 
-  private DiffListing(Directory directory) {
+  /** Sidecars of hash backups whose wdiff is missing. */
+  private final List<String> orphans = new ArrayList<>();
+
+  DiffListing(
+      Directory directory, DiffSet diffs, UnreadableDiffs leftOut, Recognition recognition) {
     this.directory = directory;
-    this.leftOut = new UnreadableDiffs(directory);
+    this.diffs = diffs;
+    this.leftOut = leftOut;
+    this.recognition = recognition;
   }
 
-  static DiffListing of(Directory directory) throws IOException {
-    DiffListing listing = new DiffListing(directory);
+  /** Fills an empty set when a process starts, and deletes the drafts of earlier processes. */
+  void readAll(List<Segment> stored) throws IOException {
     // An earlier process may have renamed files without a sync. Their names must be durable before
     // they are used.
     directory.sync();
-    listing.read(directory.list());
-    return listing;
-  }
-
-  List<KeptDiff> diffs() {
-    return diffs;
-  }
-
-  UnreadableDiffs leftOut() {
-    return leftOut;
-  }
-
-  private void read(List<String> names) throws IOException {
-    Map<String, String> sidecars = new HashMap<>();
-    List<String> wdiffs = new ArrayList<>();
-    Set<Long> drafts = new HashSet<>();
-    for (String name : names) {
-      if (name.endsWith(TEMPORARY) || name.endsWith(DRAFT)) drafts.add(directory.sizeBytes(name));
+    DiffNames.Tally tally = new DiffNames.Tally(stored);
+    DiffNames.Window first = new DiffNames.Window();
+    List<String> drafts = new ArrayList<>();
+    directory.scan(text -> {
+      if (text.endsWith(TEMPORARY) || text.endsWith(DRAFT)) drafts.add(text);
+      DiffNames.Name.of(text).filter(name -> !tally.add(name)).ifPresent(first::add);
+    });
+    for (String name : drafts) {
+      draftSizes.add(directory.sizeBytes(name));
       if (name.endsWith(TEMPORARY)) directory.delete(name);
-      else if (Diff.parse(name).isPresent()) wdiffs.add(name);
-      else
-        DiffSidecar.gidsIn(name)
-            .ifPresent(gids -> sidecars.merge(gids, name, (a, b) -> a + " " + b));
     }
-    Set<String> seen = new HashSet<>();
-    for (String name : wdiffs) {
-      Diff diff = Diff.parse(name).orElseThrow();
-      String sidecar = sidecars.get(diff.gids());
-      if (!seen.add(diff.gids())) leftOut.damaged(name, diff, "another wdiff has the same gids");
-      else if (sidecar == null) leftOut.damaged(name, diff, "it has no sidecar");
-      else if (sidecar.contains(" ")) leftOut.damaged(name, diff, "it has several sidecars");
-      else leftOut.read(name, sidecar).ifPresent(diffs::add);
-    }
-    DiffSet all = new DiffSet();
-    for (KeptDiff diff : diffs) all.put(DiffKey.of(diff), diff);
-    for (Map.Entry<String, String> sidecar : sidecars.entrySet()) {
-      if (seen.contains(sidecar.getKey())) continue;
-      for (String name : sidecar.getValue().split(" ")) alone(name, drafts, all);
-    }
-    Set<KeptDiff> replaced = replaced(directory, all);
-    remove(directory, replaced);
-    diffs.removeAll(replaced);
+    List<Segment> matching = tally.matching();
+    diffs.adopt(matching);
+    DiffNames.Tally known = new DiffNames.Tally(matching);
+    Predicate<DiffNames.Name> isNew = name -> !known.covers(name);
+    read(matching.size() == tally.size() ? first : list(new DiffNames.Window(), isNew), isNew);
+    for (String name : orphans) judgeOrphan(name);
   }
 
-  private void alone(String name, Set<Long> drafts, DiffSet all) throws IOException {
-    Optional<DiffSidecar> lost = Optional.empty();
+  private DiffNames.Window list(DiffNames.Window window, Predicate<DiffNames.Name> which)
+      throws IOException {
+    directory.scan(text -> {
+      DiffNames.Name.of(text).filter(which).ifPresent(window::add);
+    });
+    return window;
+  }
+
+  private void read(DiffNames.Window first, Predicate<DiffNames.Name> which) throws IOException {
+    for (DiffNames.Window window = first; ; window = list(window.next().get(), which)) {
+      if (window.size() > Segment.DIFFS_MAX)
+        LOG.info("{}: indexing {} files", directory.description(), window.size());
+      window.forEach(this::read);
+      window.clear();
+      if (window.next().isEmpty()) break;
+    }
+    diffs.add(found);
+  }
+
+  /** Reads the files whose diffs begin and end at the same gids. */
+  private void read(List<String> names) throws IOException {
+    Set<String> seen = new HashSet<>();
+    for (String name : names) {
+      Optional<Diff> diff = Diff.parse(name);
+      if (diff.isEmpty()) continue;
+      Optional<String> gids = Optional.of(diff.get().gids());
+      List<String> sidecars =
+          names.stream().filter(other -> DiffSidecar.gidsIn(other).equals(gids)).toList();
+      if (!seen.add(gids.get()))
+        leftOut.damaged(name, diff.get(), "another wdiff has the same gids");
+      else if (sidecars.isEmpty()) leftOut.damaged(name, diff.get(), "it has no sidecar");
+      else if (sidecars.size() > 1) leftOut.damaged(name, diff.get(), "it has several sidecars");
+      else leftOut.read(name, sidecars.getFirst()).ifPresent(found::add);
+    }
+    for (String name : names) {
+      if (DiffSidecar.gidsIn(name).filter(gids -> !seen.contains(gids)).isEmpty()) continue;
+      if (sidecar(name).filter(DiffSidecar::compared).isPresent()) orphans.add(name);
+      else deleteOrphan(name);
+    }
+    if (found.size() < Segment.DIFFS_MAX) return;
+    diffs.add(found);
+    found.clear();
+  }
+
+  private Optional<DiffSidecar> sidecar(String name) {
     try {
-      DiffSidecar sidecar = DiffSidecar.decodeTwice(name, directory.read(name));
-      boolean hadDraft = drafts.contains(sidecar.fileBytes());
-      if (sidecar.compared() && !hadDraft && !isElsewhere(sidecar, all))
-        lost = Optional.of(sidecar);
+      return Optional.of(DiffSidecar.decodeTwice(name, directory.read(name)));
     } catch (IOException e) {
       LOG.warn("{}: {}", directory.description(), e.getMessage());
+      return Optional.empty();
     }
-    if (lost.isPresent()) {
-      leftOut.damaged(name, lost.get().diff(true), "its data are missing");
-      return;
-    }
+  }
+
+  private void judgeOrphan(String name) throws IOException {
+    Optional<DiffSidecar> sidecar = sidecar(name);
+    boolean isLost =
+        sidecar.isPresent()
+            && !draftSizes.contains(sidecar.get().fileBytes())
+            && !recognition.isElsewhere(sidecar.get());
+    if (isLost) leftOut.damaged(name, sidecar.get().diff(true), "its data are missing");
+    else deleteOrphan(name);
+  }
+
+  private void deleteOrphan(String name) throws IOException {
     directory.delete(name);
     LOG.info("{}: removed {}, which has no wdiff", directory.description(), name);
   }
 
-  private boolean isElsewhere(DiffSidecar sidecar, DiffSet all) throws IOException {
-    AppliedCuts applied = new AppliedCuts(directory);
-    Cut end = sidecar.end();
-    OptionalLong mark = applied.mark(end.session(), end.gid());
-    if (mark.isPresent() && end.hasMark(mark.getAsLong())) return true;
-    Recognition recognition = new Recognition(directory, all, applied);
-    for (KeptDiff other : all.all()) {
-      boolean contains =
-          other.begin().gid() <= sidecar.begin().gid() && other.end().gid() >= end.gid();
-      Long its = contains ? recognition.marks(other).get(end.gid()) : null;
-      if (its != null && end.hasMark(its)) return true;
-    }
-    return false;
-  }
-
-  /** Diffs that a completed merge has replaced but not deleted yet. */
-  static Set<KeptDiff> replaced(Directory directory, DiffSet all) throws IOException {
-    Set<KeptDiff> replaced = new LinkedHashSet<>();
-    Recognition recognition = new Recognition(directory, all, new AppliedCuts(directory));
-    for (KeptDiff merged : all.all()) {
-      if (merged.cuts() < 2) continue;
-      Collection<KeptDiff> parts =
-          merged.diff().compared()
-              ? all.all()
-              : all.touching(merged.session().number(), merged.begin().gid(), merged.end().gid());
-      for (KeptDiff part : parts) {
-        if (!isWithin(part, merged) || !isOf(part, recognition.marks(merged))) continue;
-        LOG.info("{}: removed {}, which {} replaces", directory.description(), part, merged);
-        replaced.add(part);
-      }
-    }
-    return replaced;
-  }
-
-  private static boolean isWithin(KeptDiff part, KeptDiff whole) {
-    boolean compared = whole.diff().compared();
-    return part.diff().compared() == compared
-        && (compared || part.session().equals(whole.session()))
-        && part.diff().isClean()
-        && whole.diff().isClean()
-        && whole.cuts() > part.cuts()
-        && part.begin().gid() >= whole.begin().gid()
-        && part.end().gid() <= whole.end().gid();
-  }
-
-  private static boolean isOf(KeptDiff part, Map<Long, Long> marks) {
-    return Stream.of(part.begin(), part.end())
-        .allMatch(cut -> marks.containsKey(cut.gid()) && cut.hasMark(marks.get(cut.gid())));
-  }
-
-  /**
-   * Deletes the files: first all wdiffs, durably, and then the sidecars. So no crash leaves a wdiff
-   * without its sidecar.
-   */
-  static void remove(Directory directory, Collection<KeptDiff> gone) throws IOException {
-    if (gone.isEmpty()) return;
-    for (KeptDiff diff : gone) directory.delete(diff.diff().fileName());
-    directory.sync();
-    for (KeptDiff diff : gone) directory.delete(diff.sidecarName());
+  /** Replaces a segment that cannot be read or rebuilt by those of its diffs that are left. */
+  void readAgain(Segment segment, Predicate<Diff> isDoomed) throws IOException {
+    int session = segment.first().session().number();
+    DiffNames.Window names =
+        list(new DiffNames.Window(), name -> segment.spans(name.fromGid(), name.toGid()));
+    diffs.drop(segment);
+    names.forEach(same -> {
+      for (String name : same)
+        Diff.parse(name)
+            .filter(diff -> !isDoomed.test(diff) && !diffs.hasGids(diff))
+            .flatMap(diff -> leftOut.read(name, DiffSidecar.name(session, diff)))
+            .ifPresent(found::add);
+    });
+    diffs.add(found);
   }
 }

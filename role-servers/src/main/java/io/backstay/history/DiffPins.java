@@ -1,53 +1,78 @@
 package io.backstay.history;
 
+import io.backstay.chain.Diff;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
- * Counts the readers of each diff. The files of a removed diff are deleted when its last reader
+ * The diffs that readers are using. The files of a removed diff are deleted when its last reader
  * closes. Not thread-safe.
- *
- * @param <K> the key of a diff
  */
-final class DiffPins<K> {
-  private final Map<K, Integer> readers = new HashMap<>();
-  private final Map<K, KeptDiff> doomed = new HashMap<>();
+final class DiffPins {
+  private final List<Reader> readers = new ArrayList<>();
 
-  void add(Collection<K> keys) {
-    for (K key : keys) readers.merge(key, 1, Integer::sum);
+  /** One reader's diffs. */
+  static final class Reader {
+    private final Diffs chain;
+
+    /** The part of the chain that was removed from the set since. */
+    private Diffs doomed = Diffs.NONE;
+
+    private Reader(Diffs chain) {
+      this.chain = chain;
+    }
   }
 
-  /** Returns the removed diffs that have no readers any more. */
-  List<KeptDiff> release(Collection<K> keys) {
-    List<KeptDiff> unread = new ArrayList<>();
-    for (K key : keys) {
-      if (readers.merge(key, -1, Integer::sum) > 0) continue;
-      readers.remove(key);
-      KeptDiff last = doomed.remove(key);
-      if (last != null) unread.add(last);
-    }
-    return unread;
+  Reader add(Diffs chain) {
+    Reader reader = new Reader(chain);
+    readers.add(reader);
+    return reader;
+  }
+
+  /** Returns the removed diffs that this reader was the last one to use. */
+  Diffs release(Reader reader) {
+    if (!readers.remove(reader)) return Diffs.NONE;
+    return readers.isEmpty() ? reader.doomed : reader.doomed.filter(kept -> !isDoomed(kept));
   }
 
   /**
-   * Whether the diff has no readers, so that its files may be deleted now. Otherwise {@link
-   * #release} returns it later.
+   * Records that diffs are removed, and returns those without readers, whose files may be deleted
+   * now. {@link #release} returns the others later.
+   *
+   * @param removed at most a few thousand
    */
-  boolean mayGo(K key, KeptDiff diff) {
-    if (!readers.containsKey(key)) return true;
-    doomed.put(key, diff);
-    return false;
+  List<KeptDiff> remove(List<KeptDiff> removed) {
+    Map<String, KeptDiff> unread = new LinkedHashMap<>();
+    for (KeptDiff kept : removed) unread.put(kept.sidecarName(), kept);
+    Set<String> names = Set.copyOf(unread.keySet());
+    long from = removed.stream().mapToLong(KeptDiff::fromGid).min().orElse(0);
+    long to = removed.stream().mapToLong(KeptDiff::toGid).max().orElse(0);
+    for (Reader reader : readers) {
+      Diffs its = reader.chain.within(from, to).filter(kept -> names.contains(kept.sidecarName()));
+      reader.doomed = reader.doomed.followedBy(its);
+      its.forEach(kept -> unread.remove(kept.sidecarName()));
+    }
+    return List.copyOf(unread.values());
   }
 
-  boolean isDoomed(K key) {
-    return doomed.containsKey(key);
+  /** Whether a diff with these gids was removed and still has readers. */
+  boolean isDoomed(Diff diff) {
+    long gid = diff.to().begin();
+    return readers.stream()
+        .flatMap(reader -> reader.doomed.ending(gid - 1, gid).stream())
+        .anyMatch(kept -> kept.diff().gids().equals(diff.gids()));
   }
 
-  Optional<KeptDiff> doomed(K key) {
-    return Optional.ofNullable(doomed.get(key));
+  private boolean isDoomed(KeptDiff kept) {
+    return readers.stream().anyMatch(reader -> reader.doomed.find(kept).isPresent());
+  }
+
+  /** The spans whose segments must stay readable. */
+  Stream<Span> spans() {
+    return readers.stream().flatMap(reader -> reader.chain.spans().stream());
   }
 }

@@ -22,7 +22,7 @@ final class DiffScan implements ExtentStream {
 
   DiffScan(DiffFiles files, int rank) throws IOException {
     this.files = files;
-    this.kept = files.chain().get(rank);
+    this.kept = files.diff(rank);
     this.rank = rank;
     try {
       DiffHeader header =

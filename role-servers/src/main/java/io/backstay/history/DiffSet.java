@@ -1,110 +1,164 @@
 package io.backstay.history;
 
+import io.backstay.chain.Diff;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
- * The diffs of a volume, sorted for fast queries. Any thread may read; changes are made one after
- * the other.
- *
- * <p>For each offered diff, this finds all stored diffs that overlap its gids. Most diffs do not
- * overlap, but a merged diff may cover thousands of gids. So the diffs are grouped by length and
- * sorted by their begin. In each group, only diffs that begin at most that length earlier can
- * overlap.
+ * The usable diffs of a volume, as segments. Any thread may read; changes are made one after the
+ * other. A change rewrites the segments that it touches and joins them with their neighbours, so
+ * there is about one segment for each thousand diffs, and one for each gap or branch.
  */
 final class DiffSet {
-  private final ConcurrentSkipListMap<DiffKey, KeptDiff> all = new ConcurrentSkipListMap<>();
-  private final Map<String, DiffKey> byGids = new ConcurrentHashMap<>();
+  private static final Comparator<Segment> ORDER =
+      Comparator.comparing(
+          Segment::first,
+          Comparator.comparingInt((KeptDiff kept) -> kept.session().number())
+              .thenComparingLong(KeptDiff::fromGid)
+              .thenComparingLong(KeptDiff::toGid));
 
-  /** By the number of bits of their length in gids. */
-  private final ConcurrentSkipListMap<Integer, ConcurrentSkipListMap<Place, KeptDiff>> classes =
-      new ConcurrentSkipListMap<>();
+  private final Function<List<KeptDiff>, Segment> store;
+  private final AtomicLong version = new AtomicLong();
+  private volatile Diffs all = Diffs.NONE;
 
-  /** The begin of a diff. The key distinguishes diffs with the same begin. */
-  private record Place(int session, long begin, DiffKey key) implements Comparable<Place> {
-    private static final Comparator<Place> ORDER =
-        Comparator.comparingInt(Place::session)
-            .thenComparingLong(Place::begin)
-            .thenComparing(Place::key);
-
-    static Place of(KeptDiff kept) {
-      return new Place(kept.session().number(), kept.begin().gid(), DiffKey.of(kept));
-    }
-
-    /** A place before all diffs with this begin. */
-    static Place before(int session, long begin) {
-      return new Place(session, begin, DiffKey.first(Integer.MIN_VALUE));
-    }
-
-    @Override
-    public int compareTo(Place other) {
-      return ORDER.compare(this, other);
-    }
+  /**
+   * @param store makes a segment of consecutive diffs
+   */
+  DiffSet(Function<List<KeptDiff>, Segment> store) {
+    this.store = store;
   }
 
-  private static int lengthBits(KeptDiff kept) {
-    return Long.SIZE - Long.numberOfLeadingZeros(kept.end().gid() - kept.begin().gid());
+  /** Begins with the segments of an earlier process. */
+  void adopt(List<Segment> segments) {
+    publish(new ArrayList<>(segments));
   }
 
-  void put(DiffKey key, KeptDiff kept) {
-    // The diff of a comparison does not tell which cuts it contains.
-    if (!kept.diff().compared())
-      classes
-          .computeIfAbsent(lengthBits(kept), _ -> new ConcurrentSkipListMap<>())
-          .put(Place.of(kept), kept);
-    byGids.put(key.gids(), key);
-    all.put(key, kept);
+  /** By session and then by gids, except where segments overlap. Later changes do not affect it. */
+  Diffs all() {
+    return all;
   }
 
-  Optional<KeptDiff> remove(DiffKey key) {
-    KeptDiff removed = all.remove(key);
-    if (removed == null) return Optional.empty();
-    byGids.remove(key.gids());
-    if (!removed.diff().compared()) classes.get(lengthBits(removed)).remove(Place.of(removed));
-    return Optional.of(removed);
+  List<Segment> segments() {
+    return all.spans().stream().map(Span::segment).collect(Collectors.toCollection(ArrayList::new));
   }
 
-  Optional<KeptDiff> find(DiffKey key) {
-    return Optional.ofNullable(all.get(key));
+  private void publish(List<Segment> segments) {
+    segments.sort(ORDER);
+    all = Diffs.ofSpans(segments.stream().map(Segment::whole).toList());
+    version.incrementAndGet();
   }
 
-  boolean has(DiffKey key) {
-    return all.containsKey(key);
+  /** Increases after each change. */
+  long version() {
+    return version.get();
+  }
+
+  /** Those of these diffs that are here, with their current names. */
+  List<KeptDiff> current(Span span) {
+    Diffs near = all.within(span.getFirst().fromGid(), span.getLast().toGid());
+    List<KeptDiff> found = new ArrayList<>();
+    for (KeptDiff kept : span) near.find(kept).ifPresent(found::add);
+    return found;
+  }
+
+  /** Whether all of these diffs are here, with the same content. */
+  boolean hasAll(Diffs wanted) {
+    Set<Segment> unchanged = Set.copyOf(segments());
+    return wanted.spans().stream()
+        .allMatch(span ->
+            unchanged.contains(span.segment())
+                || current(span).stream().mapToLong(KeptDiff::identity).sum() == span.identity());
+  }
+
+  Optional<KeptDiff> find(KeptDiff kept) {
+    return all.find(kept);
   }
 
   /** Whether a diff with these gids is here, of any session. */
-  boolean hasGids(String gids) {
-    return byGids.containsKey(gids);
+  boolean hasGids(Diff diff) {
+    return all.ending(diff.to().begin() - 1, diff.to().begin()).stream()
+        .anyMatch(kept -> kept.diff().gids().equals(diff.gids()));
   }
 
-  /** In the order of sessions and gids. */
-  Collection<KeptDiff> all() {
-    return all.values();
+  /** The diffs from one session's log that overlap or touch a range of gids. */
+  Diffs touching(int session, long fromGid, long toGid) {
+    // The diff of a comparison does not tell which cuts it contains.
+    return all.where(kept -> kept.session().number() == session && !kept.diff().compared())
+        .touching(fromGid, toGid);
   }
 
-  /** The diffs of one session, in the order of their gids. */
-  Collection<KeptDiff> of(int session) {
-    return all.subMap(DiffKey.first(session), DiffKey.first(session + 1)).values();
+  /**
+   * @param diffs new ones, sorted by gids
+   */
+  void add(List<KeptDiff> diffs) {
+    change(List.of(), diffs);
   }
 
-  /** The diffs of one session that overlap or touch a range of gids, in order. */
-  List<KeptDiff> touching(int session, long fromGid, long toGid) {
-    List<KeptDiff> found = new ArrayList<>();
-    classes.forEach((bits, alike) -> {
-      long longest = bits == Long.SIZE - 1 ? Long.MAX_VALUE : (1L << bits) - 1;
-      Place first = Place.before(session, Math.max(0, fromGid - longest));
-      for (KeptDiff kept : alike.tailMap(first).values()) {
-        if (kept.session().number() != session || kept.begin().gid() > toGid) break;
-        if (kept.end().gid() >= fromGid) found.add(kept);
-      }
+  /**
+   * Removes some diffs and adds others. Readers see all of the change or nothing.
+   *
+   * @param removed at most a few thousand; those that are not here are ignored
+   */
+  void change(List<KeptDiff> removed, List<KeptDiff> added) {
+    List<Segment> segments = segments();
+    List<KeptDiff> loose = new ArrayList<>(added);
+    Set<String> gone = removed.stream().map(KeptDiff::sidecarName).collect(Collectors.toSet());
+    long from = removed.stream().mapToLong(KeptDiff::fromGid).min().orElse(0);
+    long to = removed.stream().mapToLong(KeptDiff::toGid).max().orElse(0);
+    List<Segment> touched = all.within(from, to).spans().stream().map(Span::segment).toList();
+    segments.removeIf(segment -> {
+      Span whole = segment.whole();
+      if (!touched.contains(segment)
+          || removed.stream().allMatch(kept -> whole.find(kept).isEmpty())) return false;
+      for (KeptDiff kept : segment.diffs()) if (!gone.contains(kept.sidecarName())) loose.add(kept);
+      return true;
     });
-    found.sort(Comparator.comparing(DiffKey::of));
-    return found;
+    loose.sort(Comparator.comparingLong(KeptDiff::fromGid).thenComparingLong(KeptDiff::toGid));
+    for (List<KeptDiff> consecutive : Segment.split(loose)) insert(segments, consecutive);
+    publish(segments);
+  }
+
+  /** Removes a segment without reading it. */
+  void drop(Segment segment) {
+    List<Segment> segments = segments();
+    segments.remove(segment);
+    publish(segments);
+  }
+
+  private void insert(List<Segment> segments, List<KeptDiff> consecutive) {
+    List<KeptDiff> joined = new ArrayList<>(consecutive);
+    Optional<Segment> after = find(segments, one -> Segment.follows(joined.getLast(), one.first()));
+    after.flatMap(one -> take(segments, one, joined.size())).ifPresent(joined::addAll);
+    Optional<Segment> before =
+        find(segments, one -> Segment.follows(one.last(), joined.getFirst()));
+    while (before.isPresent()) {
+      // The newest diffs are collected in memory, so that not each of them rewrites a file.
+      boolean isEarly = after.isEmpty() && joined.size() < Segment.STORED_DIFFS_MIN;
+      if (isEarly && before.get().file().isPresent()) break;
+      Optional<List<KeptDiff>> earlier = take(segments, before.get(), joined.size());
+      if (earlier.isEmpty()) break;
+      joined.addAll(0, earlier.get());
+      before = find(segments, one -> Segment.follows(one.last(), joined.getFirst()));
+    }
+    segments.add(store.apply(joined));
+  }
+
+  private static Optional<Segment> find(List<Segment> segments, Predicate<Segment> which) {
+    return segments.stream().filter(which).findFirst();
+  }
+
+  /** Removes a neighbour and returns its diffs, if they fit and can be read. */
+  private static Optional<List<KeptDiff>> take(List<Segment> segments, Segment one, int others) {
+    if (one.size() + others > Segment.DIFFS_MAX || !one.isReadable()) return Optional.empty();
+    List<KeptDiff> diffs = one.diffs();
+    segments.remove(one);
+    return Optional.of(diffs);
   }
 }

@@ -1,22 +1,27 @@
 package io.backstay.history;
 
+import io.backstay.chain.Diff;
 import io.backstay.diff.DiffDraft;
 import io.backstay.model.Session;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
+import io.backstay.space.SpaceReserve;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +34,10 @@ import org.slf4j.LoggerFactory;
  * To delete a diff, the wdiff is deleted first, then the sidecar. So the list of files is the only
  * record that is needed.
  *
+ * <p><b>Index.</b> The subdirectory {@code index} has the list of the diffs ({@link SegmentFiles})
+ * and merged tables of their extents ({@link ExtentIndexes}), so that memory does not grow with the
+ * history (rules G1 and G2). It is derived from the other files, and may be deleted at any time.
+ *
  * <p><b>Readers</b> pin the diffs that they read. A diff that is replaced meanwhile is no longer in
  * the set. Its files are deleted when the last reader closes, or after a restart. Any thread may
  * read at any time; changes are made one after the other.
@@ -36,55 +45,113 @@ import org.slf4j.LoggerFactory;
 public final class DiffStore {
   public static final String DIRECTORY = "diffs";
 
+  private static final String INDEX = "index";
+  private static final int FEW_NAMES = 1000;
+
   private static final Logger LOG = LoggerFactory.getLogger(DiffStore.class);
 
   private final Directory directory;
   private final UnreadableDiffs leftOut;
   private final AppliedCuts applied;
-  private final DiffSet diffs = new DiffSet();
+  private final SegmentFiles segments;
+  private final ExtentIndexes indexes;
+  private final DiffSet diffs;
 
   private final Unfinished unfinished;
-  private final AtomicLong version = new AtomicLong();
   private final AtomicLong drafts = new AtomicLong();
+  private final AtomicLong removals = new AtomicLong();
   private final Guard changing = new Guard();
   private final Guard pinning = new Guard();
-  private final DiffPins<DiffKey> pins = new DiffPins<>();
+  private final DiffPins pins = new DiffPins();
   private final Recognition recognition;
 
-  private DiffStore(Directory directory, DiffListing listing) {
+  private DiffStore(Directory directory, ChainMemory memory) throws IOException {
+    Directory index = LateDirectory.of(directory, INDEX);
     this.directory = directory;
-    this.leftOut = listing.leftOut();
-    this.applied = new AppliedCuts(directory);
-    this.recognition = new Recognition(directory, diffs, applied);
+    this.leftOut = new UnreadableDiffs(directory);
+    this.applied = new AppliedCuts(directory, memory);
+    this.segments = new SegmentFiles(directory, index, memory);
+    this.indexes = new ExtentIndexes(index, directory, this::temporary, memory);
+    this.diffs = new DiffSet(segments::of);
+    this.recognition = new Recognition(directory, diffs, applied, memory, this::isIntact);
     this.unfinished = new Unfinished(directory);
-    for (KeptDiff diff : listing.diffs()) diffs.put(DiffKey.of(diff), diff);
   }
 
-  /** Opens the diffs of the volume, and completes interrupted changes of an earlier process. */
+  /** As {@link #open(Directory, ChainMemory)}, with memory of its own. */
   public static DiffStore open(Directory volume) throws IOException {
-    boolean isThere = volume.has(DIRECTORY);
-    Directory directory = isThere ? volume.child(DIRECTORY) : new LateDirectory(volume, DIRECTORY);
+    return open(volume, new ChainMemory());
+  }
+
+  /**
+   * Opens the diffs of the volume, and completes interrupted changes of an earlier process. This
+   * lists the directory, and reads the sidecars that the index does not cover.
+   */
+  public static DiffStore open(Directory volume, ChainMemory memory) throws IOException {
+    Directory directory = LateDirectory.of(volume, DIRECTORY);
     volume.sync();
-    return new DiffStore(directory, DiffListing.of(directory));
+    DiffStore store = new DiffStore(directory, memory);
+    try {
+      store.indexes.deleteDrafts();
+      store.listing().readAll(store.segments.found());
+      store.removeMergedParts();
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+    return store;
+  }
+
+  /** Whether {@link #open} may take long, because the directory has many files. */
+  public static boolean isLarge(Directory volume) throws IOException {
+    class Enough extends IOException {}
+    AtomicLong names = new AtomicLong();
+    try {
+      LateDirectory.of(volume, DIRECTORY)
+          .scan(_ -> {
+            if (names.incrementAndGet() > FEW_NAMES) throw new Enough();
+          });
+      return false;
+    } catch (Enough e) {
+      return true;
+    }
+  }
+
+  private DiffListing listing() {
+    return new DiffListing(directory, diffs, leftOut, recognition);
+  }
+
+  /** Deletes the diffs that a completed merge has replaced, but not deleted yet. */
+  private void removeMergedParts() throws IOException {
+    for (Span span : diffs.all().overlapping().spans())
+      for (KeptDiff merged : span) {
+        if (merged.cuts() < 2) continue;
+        Diffs within = diffs.all().within(merged.fromGid(), merged.toGid());
+        if (within.size() < 2 || !isIntact(merged)) continue;
+        for (Span candidates : within.spans()) {
+          List<KeptDiff> parts = new ArrayList<>();
+          for (KeptDiff part : candidates) if (recognition.replaces(merged, part)) parts.add(part);
+          remove(Diffs.of(parts), merged.toString());
+        }
+      }
   }
 
   // ---- asking
 
-  /** All diffs, in the order of sessions and gids. */
-  public List<KeptDiff> all() {
-    return List.copyOf(diffs.all());
+  /** All diffs, by session and gids. Later changes do not affect the list. */
+  public Diffs all() {
+    return diffs.all();
   }
 
-  /** The diffs of one session, in the order of their gids. */
-  public List<KeptDiff> of(Session session) {
-    return diffs.of(session.number()).stream()
-        .filter(kept -> kept.session().uuid().equals(session.uuid()))
-        .toList();
+  /** The diffs of one session of a log, by gids. */
+  public Diffs of(Session session) {
+    return all()
+        .where(kept ->
+            kept.session().number() == session.number()
+                && kept.session().uuid().equals(session.uuid()));
   }
 
-  /** Increases with each change of the set. */
+  /** Increases after each change of the set. */
   public long version() {
-    return version.get();
+    return diffs.version();
   }
 
   /** Stored diffs that cannot be used, now or ever. */
@@ -92,26 +159,81 @@ public final class DiffStore {
     return leftOut.all();
   }
 
+  /** Whether some of {@link #damage} may become readable, so that {@link #readAgain} helps. */
+  public boolean hasUnread() {
+    return leftOut.isUnread();
+  }
+
+  /** Greater than all gids of the stored diffs. */
+  public long nextGid() {
+    return all().lasts().mapToLong(kept -> kept.diff().to().end() + 1).max().orElse(0);
+  }
+
+  // ---- checking
+
   /**
-   * Leaves out diffs whose files have disappeared: points that need them cannot be restored.
-   *
-   * @return whether to check again later if they are back
+   * Leaves out diffs whose files have disappeared: points that need them cannot be restored. This
+   * lists the directory, and does not hold up changes meanwhile.
    */
-  public boolean leaveOutMissing() throws IOException {
-    try (var _ = changing.hold()) {
-      Set<String> names = new HashSet<>(directory.list());
-      for (KeptDiff kept : all())
-        if (!names.contains(kept.diff().fileName()) || !names.contains(kept.sidecarName()))
-          if (remove(kept)) leftOut.missing(kept);
-      return leftOut.isUnread();
+  public void leaveOutMissing() throws IOException {
+    List<Segment> listed = diffs.segments();
+    DiffNames.Tally tally = new DiffNames.Tally(listed);
+    directory.scan(name -> {
+      DiffNames.Name.of(name).ifPresent(tally::add);
+    });
+    listed.removeAll(Set.copyOf(tally.matching()));
+    for (Segment segment : listed)
+      try (var _ = changing.hold()) {
+        if (!isReadable(segment)) continue;
+        List<KeptDiff> missing = new ArrayList<>();
+        for (KeptDiff kept : diffs.current(segment.whole()))
+          if (!directory.has(kept.diff().fileName()) || !directory.has(kept.sidecarName()))
+            missing.add(kept);
+        if (!missing.isEmpty()) unlist(missing, List.of());
+        missing.forEach(leftOut::missing);
+      }
+  }
+
+  /** If the segment cannot be read, those of its diffs that are left take its place. */
+  private boolean isReadable(Segment segment) throws IOException {
+    if (segment.isReadable()) return true;
+    try (var _ = changing.hold();
+        var _ = pinning.hold()) {
+      if (diffs.segments().contains(segment)) listing().readAgain(segment, pins::isDoomed);
+      return false;
     }
   }
 
-  /** Returns whether the diff was in the set. Its files stay. */
-  private boolean remove(KeptDiff kept) {
+  /** Compares diffs with their sidecars and the sizes of their wdiffs, and corrects the list. */
+  public void audit(Span span) throws IOException {
+    if (isReadable(span.segment())) for (KeptDiff kept : span) isIntact(kept);
+  }
+
+  /** Whether the files agree with the list. If they do not, the list is corrected. */
+  private boolean isIntact(KeptDiff kept) throws IOException {
+    if (agrees(kept)) return true;
+    try (var _ = changing.hold()) {
+      Optional<KeptDiff> now = diffs.find(kept);
+      if (now.isEmpty() || agrees(now.get())) return now.isPresent();
+      Optional<KeptDiff> read = leftOut.read(now.get().diff().fileName(), kept.sidecarName());
+      unlist(List.of(now.get()), read.stream().toList());
+      return false;
+    }
+  }
+
+  private boolean agrees(KeptDiff kept) throws IOException {
+    try {
+      return kept.sidecar(directory).fileBytes() == directory.sizeBytes(kept.diff().fileName());
+    } catch (DamagedDiffException | NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  /** Changes the set, and no file. */
+  private void unlist(List<KeptDiff> removed, List<KeptDiff> added) {
     try (var _ = pinning.hold()) {
-      version.incrementAndGet();
-      return diffs.remove(DiffKey.of(kept)).isPresent();
+      diffs.change(removed, added);
+      removals.incrementAndGet();
     }
   }
 
@@ -122,17 +244,65 @@ public final class DiffStore {
   public boolean readAgain() throws IOException {
     try (var _ = changing.hold()) {
       List<KeptDiff> found = leftOut.readAgain();
-      for (KeptDiff kept : found) diffs.put(DiffKey.of(kept), kept);
-      version.addAndGet(found.size());
-      if (!found.isEmpty()) remove(DiffListing.replaced(directory, diffs), "a merge of it");
+      if (found.isEmpty()) return leftOut.isUnread();
+      diffs.add(found);
+      removeMergedParts();
       return leftOut.isUnread();
     }
   }
 
-  /** Greater than all gids of the stored diffs. */
-  public long nextGid() {
-    return diffs.all().stream().mapToLong(kept -> kept.diff().to().end() + 1).max().orElse(0);
+  // ---- the index
+
+  /** Whether the history is long or large enough to have an index. */
+  public boolean hasIndex() {
+    return all().size() >= Segment.STORED_DIFFS_MIN || indexes.isUsed(all());
   }
+
+  /**
+   * Whether a file that only saves time fits. Unlike {@link Directory#requireRoom}, this deletes
+   * nothing to make room.
+   */
+  static boolean hasRoom(Directory directory, long bytes) throws IOException {
+    return directory.usableBytes() - bytes > SpaceReserve.freeBytesMin(directory.totalBytes());
+  }
+
+  /** Increases whenever diffs leave the set, which may make indexes obsolete. */
+  public long removals() {
+    return removals.get();
+  }
+
+  /**
+   * Builds the next missing index that the last point of this chain needs.
+   *
+   * @return false if none is missing, or if there is no room for it
+   */
+  public boolean buildIndex(Diffs chain) throws IOException {
+    Optional<Diffs> missing = indexes.nextMissing(chain);
+    Optional<Pin> pinned = missing.flatMap(this::pin);
+    if (pinned.isEmpty()) return false;
+    try (Pin pin = pinned.get()) {
+      return indexes.build(pin, missing.get());
+    }
+  }
+
+  /** Deletes the indexes that none of these chains can use. */
+  public void deleteIndexesExcept(List<Diffs> chains) throws IOException {
+    indexes.deleteExcept(chains);
+  }
+
+  /** Deletes the parts of the list that were already obsolete at the last call. */
+  public void sweep() throws IOException {
+    segments.sweep(() -> {
+      try (var _ = changing.hold();
+          var _ = pinning.hold()) {
+        return Stream.concat(all().spans().stream(), pins.spans())
+            .flatMap(span -> span.segment().file().stream())
+            .collect(Collectors.toSet());
+      }
+    });
+  }
+
+  // ---- sidecars
 
   /**
    * @throws DamagedDiffException if it is missing or damaged
@@ -182,60 +352,75 @@ public final class DiffStore {
               .formatted(draft.sizeBytes(), sidecar.diff(mergeable), sidecar.fileBytes()));
     draft.sync();
     KeptDiff kept = KeptDiff.of(sidecar, sidecar.diff(mergeable));
-    DiffKey key = DiffKey.of(kept);
     try (var _ = changing.hold()) {
-      Optional<KeptDiff> known = diffs.find(key);
+      Optional<KeptDiff> known = diffs.find(kept);
       if (known.isPresent()
-          && recognition.compare(known.get(), sidecar).orElseThrow() instanceof DiffPresence.Had)
+          && recognition.compare(known.get(), sidecar).orElse(null) instanceof DiffPresence.Had)
         return known.get();
-      requireFree(key, kept);
+      requireFree(kept);
       directory.publish(sidecar.fileName(), sidecar.encodeTwice());
       draft.rename(kept.diff().fileName());
       directory.sync();
       unfinished.done(kept);
-      diffs.put(key, kept);
-      version.incrementAndGet();
+      diffs.add(List.of(kept));
       return kept;
     }
   }
 
   /** Two diffs with the same gids would have the same name. */
-  private void requireFree(DiffKey key, KeptDiff kept) throws IOException {
-    if (diffs.hasGids(key.gids()))
+  private void requireFree(KeptDiff kept) throws IOException {
+    if (diffs.hasGids(kept.diff()))
       throw new IOException(
-          "there is another diff with gids %s, not %s".formatted(key.gids(), kept));
+          "there is another diff with gids %s, not %s".formatted(kept.diff().gids(), kept));
     try (var _ = pinning.hold()) {
-      if (pins.isDoomed(key))
-        throw new IOException("%s is being deleted but still has readers".formatted(key));
+      if (pins.isDoomed(kept.diff()))
+        throw new IOException("%s is being deleted but still has readers".formatted(kept));
     }
-    leftOut.makeRoom(kept.diff().gids());
+    leftOut.makeRoom(kept);
     unfinished.begin(kept);
   }
 
   // ---- staying
 
   /**
-   * Sets whether merges keep the states at these gids. This is durable when it returns.
+   * Sets whether merges keep the state at this gid. This is durable when it returns.
    *
-   * @return false if no diff begins at any of them
+   * @return false if no diff begins there
    */
-  public boolean keep(Set<Long> gids, boolean kept) throws IOException {
+  public boolean keep(long gid, boolean kept) throws IOException {
     try (var _ = changing.hold()) {
-      List<KeptDiff> here =
-          diffs.all().stream().filter(one -> gids.contains(one.diff().from().begin())).toList();
-      for (KeptDiff one : here) {
-        if (one.diff().mergeable() == kept) rename(one, one.with(!kept));
-      }
+      Diffs here = all().touching(gid, gid).filter(one -> one.fromGid() == gid);
+      rename(here.stream().filter(one -> one.diff().mergeable() == kept).toList());
       if (!here.isEmpty()) directory.sync();
       return !here.isEmpty();
     }
   }
 
-  private void rename(KeptDiff one, KeptDiff next) throws IOException {
-    try (var _ = pinning.hold()) {
-      directory.rename(one.diff().fileName(), next.diff().fileName());
-      diffs.put(DiffKey.of(next), next);
-      version.incrementAndGet();
+  /** Lets merges remove the states at these gids, even if they are marked as kept. */
+  public void allowMerging(LongPredicate gids) throws IOException {
+    for (Span span : all().spans())
+      try (var _ = changing.hold()) {
+        rename(
+            diffs.current(span).stream()
+                .filter(one -> !one.diff().mergeable() && gids.test(one.fromGid()))
+                .toList());
+      }
+    directory.sync();
+  }
+
+  /** Makes mergeable diffs kept, and kept ones mergeable. */
+  private void rename(List<KeptDiff> which) throws IOException {
+    List<KeptDiff> renamed = new ArrayList<>();
+    try {
+      for (KeptDiff one : which) {
+        KeptDiff next = one.with(!one.diff().mergeable());
+        try (var _ = pinning.hold()) {
+          directory.rename(one.diff().fileName(), next.diff().fileName());
+        }
+        renamed.add(next);
+      }
+    } finally {
+      if (!renamed.isEmpty()) diffs.change(renamed, renamed);
     }
   }
 
@@ -246,7 +431,7 @@ public final class DiffStore {
   public void heal(KeptDiff kept, DiffDraft draft) throws IOException {
     draft.sync();
     try (var _ = changing.hold()) {
-      Optional<KeptDiff> now = diffs.find(DiffKey.of(kept));
+      Optional<KeptDiff> now = diffs.find(kept);
       draft.rename(now.orElseThrow(() -> new IOException(kept + " is gone")).diff().fileName());
       directory.sync();
     }
@@ -258,9 +443,10 @@ public final class DiffStore {
    */
   public void leaveOut(KeptDiff kept, String why) {
     try (var _ = changing.hold()) {
-      Optional<KeptDiff> now = diffs.find(DiffKey.of(kept));
-      if (now.isPresent() && remove(now.get()))
-        leftOut.damaged(now.get().diff().fileName(), now.get().diff(), why);
+      Optional<KeptDiff> now = diffs.find(kept);
+      if (now.isEmpty()) return;
+      unlist(List.of(now.get()), List.of());
+      leftOut.damaged(now.get().diff().fileName(), now.get().diff(), why);
     }
   }
 
@@ -274,8 +460,7 @@ public final class DiffStore {
    */
   public int forgetUpTo(long gid, String successor) throws IOException {
     try (var _ = changing.hold()) {
-      List<KeptDiff> gone =
-          diffs.all().stream().filter(kept -> kept.diff().to().end() <= gid).toList();
+      Diffs gone = all().ending(-1, gid).where(kept -> kept.diff().to().end() <= gid);
       applied.record(gone);
       remove(gone, successor);
       leftOut.forgetUpTo(gid);
@@ -296,12 +481,12 @@ public final class DiffStore {
         if (!isMergeable(part))
           throw new IOException("%s is now marked as kept".formatted(part.begin()));
       KeptDiff merged = commit(draft, sidecar, isMergeable(parts.getFirst()));
-      remove(parts, merged.toString());
+      remove(Diffs.of(parts), merged.toString());
     }
   }
 
   private boolean isMergeable(KeptDiff kept) {
-    return diffs.find(DiffKey.of(kept)).orElse(kept).diff().mergeable();
+    return diffs.find(kept).orElse(kept).diff().mergeable();
   }
 
   /**
@@ -309,51 +494,72 @@ public final class DiffStore {
    *
    * @param why for the log
    */
-  public void forget(Collection<KeptDiff> gone, String why) throws IOException {
+  public void forget(Diffs gone, String why) throws IOException {
     try (var _ = changing.hold()) {
       remove(gone, why);
     }
   }
 
-  private void remove(Collection<KeptDiff> gone, String successor) throws IOException {
+  private void remove(Diffs gone, String successor) throws IOException {
     if (gone.isEmpty()) return;
-    List<KeptDiff> unread = new ArrayList<>();
-    try (var _ = pinning.hold()) {
-      for (KeptDiff kept : gone) {
-        DiffKey key = DiffKey.of(kept);
-        Optional<KeptDiff> now = diffs.remove(key);
-        if (now.isPresent() && pins.mayGo(key, now.get())) unread.add(now.get());
+    LOG.info(
+        "{}: removing {} diffs from gid {} to {}, replaced by {}",
+        directory.description(),
+        gone.size(),
+        gone.getFirst().fromGid(),
+        gone.getLast().toGid(),
+        successor);
+    for (Span span : gone.spans()) {
+      List<KeptDiff> now = diffs.current(span);
+      List<KeptDiff> unread;
+      try (var _ = pinning.hold()) {
+        unlist(now, List.of());
+        unread = pins.remove(now);
       }
-      version.incrementAndGet();
+      delete(unread, kept -> List.of(kept.diff()));
     }
-    gone.forEach(kept ->
-        LOG.info("{}: removed {}, which {} replaces", directory.description(), kept, successor));
-    DiffListing.remove(directory, unread);
+  }
+
+  /**
+   * Deletes the files: first all wdiffs, durably, and then the sidecars. So no crash leaves a wdiff
+   * without its sidecar.
+   *
+   * @param names those that the wdiff may have
+   */
+  private void delete(List<KeptDiff> gone, Function<KeptDiff, List<Diff>> names)
+      throws IOException {
+    if (gone.isEmpty()) return;
+    for (KeptDiff kept : gone)
+      for (Diff diff : names.apply(kept)) directory.delete(diff.fileName());
+    directory.sync();
+    for (KeptDiff kept : gone) directory.delete(kept.sidecarName());
   }
 
   // ---- reading
 
   /** Protects the files of diffs from deletion until it is closed. */
   public final class Pin implements Closeable {
-    private final Set<DiffKey> keys;
-    private boolean closed;
+    private final DiffPins.Reader reader;
 
-    private Pin(Set<DiffKey> keys) {
-      this.keys = keys;
+    private Pin(DiffPins.Reader reader) {
+      this.reader = reader;
     }
 
-    /** Opens a diff for reading, by its current name. */
+    /** Opens a diff for reading, even if it was renamed since it was pinned. */
     public BlockDevice open(KeptDiff kept) throws IOException {
-      pinning.lock();
       try {
-        DiffKey key = DiffKey.of(kept);
-        KeptDiff now = diffs.find(key).or(() -> pins.doomed(key)).orElse(kept);
-        return directory.openDevice(now.diff().fileName());
+        return directory.openDevice(kept.diff().fileName());
       } catch (NoSuchFileException e) {
+        try (var _ = pinning.hold()) {
+          for (Diff diff : eitherName(kept))
+            if (directory.has(diff.fileName())) return directory.openDevice(diff.fileName());
+        }
         throw new DamagedDiffException(kept, e);
-      } finally {
-        pinning.unlock();
       }
+    }
+
+    private static List<Diff> eitherName(KeptDiff kept) {
+      return List.of(kept.diff().with(true), kept.diff().with(false));
     }
 
     public DiffSidecar sidecar(KeptDiff kept) throws IOException {
@@ -369,27 +575,25 @@ public final class DiffStore {
       return temporary(what);
     }
 
+    ExtentIndexes indexes() {
+      return indexes;
+    }
+
     @Override
     public void close() throws IOException {
-      List<KeptDiff> unread;
+      Diffs unread;
       try (var _ = pinning.hold()) {
-        unread = closed ? List.of() : pins.release(keys);
-        closed = true;
+        unread = pins.release(reader);
       }
-      DiffListing.remove(directory, unread);
+      for (Span span : unread.spans()) delete(span, Pin::eitherName);
     }
   }
 
   /** Empty if one of these diffs is not here any more, because the chain has changed. */
-  public Optional<Pin> pin(Collection<KeptDiff> wanted) {
+  public Optional<Pin> pin(List<KeptDiff> wanted) {
+    Diffs chain = Diffs.of(wanted);
     try (var _ = pinning.hold()) {
-      Set<DiffKey> keys = new HashSet<>();
-      for (KeptDiff kept : wanted) {
-        if (!diffs.has(DiffKey.of(kept))) return Optional.empty();
-        keys.add(DiffKey.of(kept));
-      }
-      pins.add(keys);
-      return Optional.of(new Pin(keys));
+      return diffs.hasAll(chain) ? Optional.of(new Pin(pins.add(chain))) : Optional.empty();
     }
   }
 }

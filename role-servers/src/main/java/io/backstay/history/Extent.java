@@ -8,10 +8,10 @@ import java.util.Optional;
  * An extent of a volume in one diff of a chain. Positions and lengths are in sectors.
  *
  * <pre>
- *   off  size  in a {@link PageFile}, 48 bytes
+ *   off  size  in an {@link ExtentIndex}, 48 bytes
  *     0     8  first sector
  *     8     4  sectors
- *    12     4  rank of the diff in the chain, from 0 for the oldest
+ *    12     4  rank of the diff among those of the index, from 0 for the oldest
  *    16     1  1: zeroes, everything below is 0; 2: a payload
  *    17     1  compression of the payload, walb's number
  *    20     4  sectors of the whole payload
@@ -72,6 +72,11 @@ record Extent(long at, int sectors, int rank, Content content) {
         });
   }
 
+  /** The same extent in a chain that has this many more diffs at its begin. */
+  Extent after(int diffs) {
+    return diffs == 0 ? this : new Extent(at, sectors, rank + diffs, content);
+  }
+
   /** Both extents as one, if {@code next} continues the same content. */
   Optional<Extent> with(Extent next) {
     long length = (long) sectors + next.sectors;
@@ -104,6 +109,14 @@ record Extent(long at, int sectors, int rank, Content content) {
     }
     out.putInt(0);
     if (out.position() != begin + BYTES) throw new IllegalStateException("an extent's size");
+  }
+
+  static long at(ByteBuffer in, int from) {
+    return in.getLong(from);
+  }
+
+  static long end(ByteBuffer in, int from) {
+    return at(in, from) + in.getInt(from + 8);
   }
 
   static Extent read(ByteBuffer in, int from) {

@@ -1,87 +1,129 @@
 package io.backstay.history;
 
 import io.backstay.history.ChainMemory.Owned;
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.LongStream;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 
 /**
- * Sorted extents in a file. Memory is limited: the first address of at most {@link #FENCES_MAX}
- * pages is in memory, and the rest is searched in the file. Recently read pages are cached ({@link
- * ChainMemory}).
+ * Sorted extents in a file, searched in place. The file is never synced, but damage is detected.
+ * Integers are little-endian.
+ *
+ * <pre>
+ *   off   size  page, 16384 bytes
+ *     0      4  CRC32C of bytes 4 .. 16383
+ *     4      4  extents in this page; only the last page is not full, and it may be empty
+ *     8      8  number of the page
+ *    16      8  identity of the diffs that the index covers
+ *    24  n* 48  {@link Extent extents}
+ * </pre>
+ *
+ * <p>The first address of at most {@link #FENCES_MAX} pages is remembered, and recently read pages
+ * are cached ({@link ChainMemory}). Thread-safe.
  */
 final class ExtentIndex implements Closeable {
-  static final int FENCES_MAX = 65536;
-  private final PageFile file;
+  static final int PAGE_BYTES = 16384;
+  private static final int HEADER_BYTES = 24;
+  static final int EXTENTS_IN_PAGE = (PAGE_BYTES - HEADER_BYTES) / Extent.BYTES;
+  private static final int FENCES_MAX = 1024;
+
+  private final BlockDevice device;
+  private final long identity;
   private final ChainMemory memory;
-  private final long[] fences;
-  private final int fenceCount;
-  private final long pagesInFence;
 
-  private ExtentIndex(
-      PageFile file, ChainMemory memory, long[] fences, int fenceCount, long pagesInFence) {
-    this.memory = memory;
-    this.file = file;
-    this.fences = fences;
-    this.fenceCount = fenceCount;
-    this.pagesInFence = pagesInFence;
-  }
+  /** Without an empty last page. */
+  private final int pages;
 
-  static ExtentIndex write(
-      Directory directory, String name, ChainMemory memory, ExtentStream extents)
-      throws IOException {
-    return write(directory, name, memory, extents, FENCES_MAX);
-  }
+  private final int pagesInFence;
 
-  /**
-   * @param fencesMax maximum number of addresses in memory, even
-   */
-  static ExtentIndex write(
-      Directory directory, String name, ChainMemory memory, ExtentStream extents, int fencesMax)
-      throws IOException {
-    long[] fences = new long[fencesMax];
-    int count = 0;
-    long step = 1;
-    try (PageFile.Writing writing = new PageFile.Writing(directory, name, Extent.BYTES)) {
-      int inPage = writing.entriesInPage();
-      for (Optional<Extent> extent; (extent = extents.next()).isPresent(); ) {
-        if (count == fencesMax && writing.entries() % (inPage * step) == 0) {
-          // Keep only every second address.
-          for (int i = 0; i < fencesMax / 2; i++) fences[i] = fences[2 * i];
-          count = fencesMax / 2;
-          step *= 2;
-        }
-        if (writing.entries() % (inPage * step) == 0) fences[count++] = extent.get().at();
-        extent.get().write(writing.next());
-      }
-      return new ExtentIndex(writing.finish(memory.reads), memory, fences, count, step);
+  /** One more than the first address of every n-th page; 0 until it is needed. */
+  private final AtomicLongArray fences;
+
+  /** The index cannot be read. Its diffs are not affected, so it can be built again. */
+  static final class Unreadable extends IOException {
+    private Unreadable(String message, Throwable cause) {
+      super(message, cause);
     }
   }
 
-  long size() {
-    return file.entries();
+  private ExtentIndex(BlockDevice device, long identity, ChainMemory memory) throws Unreadable {
+    this.device = device;
+    this.identity = identity;
+    this.memory = memory;
+    int all = (int) (device.sizeBytes() / PAGE_BYTES);
+    int inLast = all == 0 ? EXTENTS_IN_PAGE : count(read(all - 1, 1).getFirst());
+    if (inLast == EXTENTS_IN_PAGE) throw new Unreadable(device + " is truncated", null);
+    this.pages = inLast == 0 ? all - 1 : all;
+    this.pagesInFence = Math.max(1, Math.ceilDiv(pages, FENCES_MAX));
+    this.fences = new AtomicLongArray(Math.ceilDiv(pages, pagesInFence));
   }
 
-  /** All extents in order. The stream can be read only once. */
+  static ExtentIndex open(Directory directory, String name, long identity, ChainMemory memory)
+      throws IOException {
+    BlockDevice device = directory.openDevice(name);
+    try {
+      return new ExtentIndex(device, identity, memory);
+    } catch (Unreadable e) {
+      device.close();
+      throw e;
+    }
+  }
+
+  /** Writes a new file. If this fails, the file is deleted. */
+  static void write(Directory directory, String name, long identity, ExtentStream extents)
+      throws IOException {
+    ByteBuffer page = ByteBuffer.allocate(PAGE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    try (AppendFile file = directory.append(name)) {
+      int count = EXTENTS_IN_PAGE;
+      for (long number = 0; count == EXTENTS_IN_PAGE; number++) {
+        Arrays.fill(page.array(), page.arrayOffset(), PAGE_BYTES, (byte) 0);
+        page.clear().position(HEADER_BYTES);
+        for (count = 0; count < EXTENTS_IN_PAGE; count++) {
+          Optional<Extent> extent = extents.next();
+          if (extent.isEmpty()) break;
+          extent.get().write(page);
+        }
+        page.putInt(4, count).putLong(8, number).putLong(16, identity).putInt(0, checksum(page));
+        file.append(page.clear());
+      }
+    } catch (IOException | RuntimeException e) {
+      directory.delete(name);
+      throw e;
+    }
+  }
+
+  /** All extents in order. The stream can be read only once, and does not use the cache. */
   ExtentStream stream() {
     return new ExtentStream() {
-      private long page;
+      private final Deque<ByteBuffer> ahead = new ArrayDeque<>();
+      private int read;
       private int next;
-      private List<Extent> extents = List.of();
 
       @Override
       public Optional<Extent> next() throws IOException {
-        while (next == extents.size()) {
-          if (page == file.pages()) return Optional.empty();
-          extents = load(page++);
+        if (!ahead.isEmpty() && next == count(ahead.peek())) {
+          ahead.poll();
           next = 0;
         }
-        return Optional.of(extents.get(next++));
+        if (ahead.isEmpty()) {
+          if (read == pages) return Optional.empty();
+          ahead.addAll(read(read, Math.min(pagesAtOnce(), pages - read)));
+          read += ahead.size();
+        }
+        return Optional.of(Extent.read(ahead.peek(), position(next++)));
       }
     };
   }
@@ -89,11 +131,11 @@ final class ExtentIndex implements Closeable {
   /** The extents that overlap {@code [from, to)}, cut to this range, in order. */
   List<Extent> within(long from, long to) throws IOException {
     List<Extent> found = new ArrayList<>();
-    for (long page = pageOf(from); page < file.pages(); page++) {
-      List<Extent> extents = page(page);
-      for (int i = first(extents, from); i < extents.size(); i++) {
-        if (extents.get(i).at() >= to) return found;
-        found.add(extents.get(i).within(from, to));
+    for (int number = pageOf(from); number < pages; number++) {
+      ByteBuffer page = page(number);
+      for (int i = first(page, from); i < count(page); i++) {
+        if (Extent.at(page, position(i)) >= to) return found;
+        found.add(Extent.read(page, position(i)).within(from, to));
       }
     }
     return found;
@@ -101,95 +143,115 @@ final class ExtentIndex implements Closeable {
 
   /** The first sector at or after {@code from} that is in an extent. */
   Optional<Long> next(long from) throws IOException {
-    for (long page = pageOf(from); page < file.pages(); page++) {
-      List<Extent> extents = page(page);
-      int i = first(extents, from);
-      if (i < extents.size()) return Optional.of(Math.max(from, extents.get(i).at()));
+    for (int number = pageOf(from); number < pages; number++) {
+      ByteBuffer page = page(number);
+      int i = first(page, from);
+      if (i < count(page)) return Optional.of(Math.max(from, Extent.at(page, position(i))));
     }
     return Optional.empty();
   }
 
-  /** The first sector at or after {@code from} that is not in an extent of zeroes. */
-  long endOfZeroes(long from) throws IOException {
+  /** The first sector in {@code [from, to)} that is not in an extent of zeroes; else {@code to}. */
+  long endOfZeroes(long from, long to) throws IOException {
     long at = from;
-    for (long page = pageOf(from); page < file.pages(); page++) {
-      List<Extent> extents = page(page);
-      for (Extent extent : extents.subList(first(extents, at), extents.size())) {
+    for (int number = pageOf(from); number < pages; number++) {
+      ByteBuffer page = page(number);
+      for (int i = first(page, at); i < count(page); i++) {
+        Extent extent = Extent.read(page, position(i));
         if (extent.at() > at || !(extent.content() instanceof Extent.Zeroes)) return at;
         at = extent.end();
+        if (at >= to) return to;
       }
     }
     return at;
   }
 
   /** The last page that begins at or before the address; 0 if there is none. */
-  private long pageOf(long at) throws IOException {
-    int fence = 0;
-    for (int low = 0, high = fenceCount - 1; low <= high; ) {
-      int middle = (low + high) >>> 1;
-      if (fences[middle] <= at) {
-        fence = middle;
-        low = middle + 1;
-      } else high = middle - 1;
-    }
-    long page = fence * pagesInFence;
-    long low = page + 1;
-    long high = Math.min(page + pagesInFence, file.pages()) - 1;
-    while (low <= high) {
-      long middle = (low + high) >>> 1;
-      if (page(middle).getFirst().at() <= at) {
-        page = middle;
-        low = middle + 1;
-      } else high = middle - 1;
-    }
-    return page;
-  }
-
-  /** Index of the first extent that ends after the address. */
-  private static int first(List<Extent> extents, long at) {
+  private int pageOf(long at) throws IOException {
     int low = 0;
-    int high = extents.size();
-    while (low < high) {
-      int middle = (low + high) >>> 1;
-      if (extents.get(middle).end() <= at) low = middle + 1;
-      else high = middle;
+    for (int high = fences.length() - 1; low < high; ) {
+      int middle = (low + high + 1) >>> 1;
+      if (fences.get(middle) == 0) fences.set(middle, 1 + firstAddress(middle * pagesInFence));
+      if (fences.get(middle) - 1 <= at) low = middle;
+      else high = middle - 1;
+    }
+    low *= pagesInFence;
+    for (int high = Math.min(low + pagesInFence, pages) - 1; low < high; ) {
+      int middle = (low + high + 1) >>> 1;
+      if (firstAddress(middle) <= at) low = middle;
+      else high = middle - 1;
     }
     return low;
   }
 
-  /** For sequential reads, several pages are read at once. */
-  private List<Extent> page(long number) throws IOException {
-    if (memory.pages.isThere(mine(number - 1)) && !memory.pages.isThere(mine(number)))
-      fetch(number);
-    return memory.pages.get(mine(number), () -> load(number));
+  private long firstAddress(int page) throws IOException {
+    return Extent.at(page(page), position(0));
   }
 
-  private void fetch(long first) throws IOException {
-    List<Owned<Long>> run =
-        LongStream.range(first, Math.min(first + file.pagesAtOnce(), file.pages()))
-            .mapToObj(this::mine)
-            .toList();
-    memory.pages.fetch(
-        run, claimed -> file.read(first, claimed).stream().map(ExtentIndex::extents).toList());
+  /** Index of the first extent that ends after the address. */
+  private static int first(ByteBuffer page, long at) {
+    return BinarySearch.first(count(page), i -> Extent.end(page, position(i)) > at);
+  }
+
+  private static int count(ByteBuffer page) {
+    return page.getInt(4);
+  }
+
+  private static int position(int index) {
+    return HEADER_BYTES + index * Extent.BYTES;
+  }
+
+  /** For sequential reads, several pages are read at once. */
+  private ByteBuffer page(int number) throws IOException {
+    if (!memory.pages.isThere(mine(number)) && memory.pages.isThere(mine(number - 1))) {
+      List<Owned<Long>> run =
+          IntStream.range(number, Math.min(number + pagesAtOnce(), pages))
+              .mapToObj(this::mine)
+              .toList();
+      memory.pages.fetch(run, claimed -> read(number, claimed));
+    }
+    return memory.pages.get(mine(number), () -> read(number, 1).getFirst());
+  }
+
+  private int pagesAtOnce() {
+    return memory.reads.bytesMax() / PAGE_BYTES;
   }
 
   private Owned<Long> mine(long page) {
     return new Owned<>(this, page);
   }
 
-  private List<Extent> load(long number) throws IOException {
-    return extents(file.read(number));
+  private List<ByteBuffer> read(int first, int number) throws Unreadable {
+    byte[] all;
+    try {
+      all = memory.reads.read(device, (long) first * PAGE_BYTES, number * PAGE_BYTES);
+    } catch (IOException e) {
+      throw new Unreadable("%s cannot be read: %s".formatted(device, e.getMessage()), e);
+    }
+    List<ByteBuffer> read = new ArrayList<>();
+    for (int i = 0; i < number; i++) {
+      byte[] bytes = Arrays.copyOfRange(all, i * PAGE_BYTES, (i + 1) * PAGE_BYTES);
+      ByteBuffer page = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+      boolean isRight =
+          page.getInt(0) == checksum(page)
+              && page.getLong(8) == first + i
+              && page.getLong(16) == identity;
+      if (!isRight)
+        throw new Unreadable("page %d of %s is damaged".formatted(first + i, device), null);
+      read.add(page);
+    }
+    return read;
   }
 
-  private static List<Extent> extents(ByteBuffer page) {
-    List<Extent> extents = new ArrayList<>(page.remaining() / Extent.BYTES);
-    for (int at = 0; at < page.limit(); at += Extent.BYTES) extents.add(Extent.read(page, at));
-    return extents;
+  private static int checksum(ByteBuffer page) {
+    CRC32C crc = new CRC32C();
+    crc.update(page.slice(4, PAGE_BYTES - 4));
+    return (int) crc.getValue();
   }
 
   @Override
   public void close() throws IOException {
     memory.forget(this);
-    file.close();
+    device.close();
   }
 }

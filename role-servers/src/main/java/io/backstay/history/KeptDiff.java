@@ -1,15 +1,20 @@
 package io.backstay.history;
 
 import io.backstay.chain.Diff;
+import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.model.Session;
 import io.backstay.seam.Directory;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Optional;
+import java.util.zip.CRC32C;
 
 /**
  * A diff that an archive stores, with the often needed values of its sidecar.
@@ -23,6 +28,7 @@ import java.util.Optional;
  *     written between them. After a crash, several cuts get the time of the restart, which is right
  *     only for the newest one
  * @param volumeBytes size of the volume at its end (rule L9)
+ * @param checksum CRC32C of the checksums in its sidecar, which identifies its content
  * @param proof of the state at its end (rule L10)
  */
 public record KeptDiff(
@@ -36,21 +42,33 @@ public record KeptDiff(
     boolean sharesTime,
     long volumeBytes,
     long fileBytes,
+    int checksum,
     Point.Proof proof) {
+  /** Compression ratio, in percent, above which data counts as incompressible. */
+  public static final int INCOMPRESSIBLE_PERCENT = 85;
 
   public static KeptDiff of(DiffSidecar sidecar, Diff diff) {
+    // Only whole seconds are in the name of the file.
+    Instant time = diff.time().truncatedTo(ChronoUnit.SECONDS);
     return new KeptDiff(
-        diff,
+        new Diff(diff.from(), diff.to(), diff.mergeable(), diff.compared(), time),
         sidecar.session(),
         sidecar.begin(),
         sidecar.end(),
         sidecar.cuts().size(),
-        sidecar.packs().size() / Long.BYTES,
+        sidecar.packCount(),
         quietUntil(sidecar),
         sharesTime(sidecar.begin(), sidecar.cuts().getFirst()),
         sidecar.volumeBytes(),
         sidecar.fileBytes(),
+        checksum(sidecar),
         sidecar.proof());
+  }
+
+  private static int checksum(DiffSidecar sidecar) {
+    CRC32C crc = new CRC32C();
+    crc.update(sidecar.checksums().view());
+    return (int) crc.getValue();
   }
 
   private static Optional<Instant> quietUntil(DiffSidecar sidecar) {
@@ -72,12 +90,57 @@ public record KeptDiff(
     return begin.lsid() == end.lsid();
   }
 
-  String sidecarName() {
+  /** The gid to which it is applied. */
+  public long fromGid() {
+    return diff.from().begin();
+  }
+
+  /** The gid to which it leads; for a dirty diff, the earlier one. */
+  public long toGid() {
+    return diff.to().begin();
+  }
+
+  /** Whether its data did not compress, as encrypted data does not (rule U14). */
+  public boolean isIncompressible() {
+    if (!diff.compared() && begin.session() != end.session()) return false;
+    // A log has the size of all writes. A comparison has only packs, all full but the last one.
+    long rawBytes =
+        diff.compared()
+            ? (long) packs * SortedDiffWriter.PACK_BYTES
+            : (end.lsid() - begin.lsid()) * LogLayout.LARGE_BLOCK_BYTES;
+    return rawBytes > 0 && fileBytes * 100 >= rawBytes * INCOMPRESSIBLE_PERCENT;
+  }
+
+  long incompressibleBytes() {
+    return isIncompressible() ? fileBytes : 0;
+  }
+
+  /** Whether both have the same files. One of them may have been marked as kept since. */
+  boolean isSame(KeptDiff other) {
+    return session.number() == other.session.number()
+        && diff.from().equals(other.diff.from())
+        && diff.to().equals(other.diff.to());
+  }
+
+  /** A hash of its gids, its cuts and its content. */
+  long identity() {
+    long hash = 0;
+    for (long part : new long[] {fromGid(), toGid(), begin.mark(), end.mark(), fileBytes, checksum})
+      hash = DiffNames.mix(hash + part);
+    return hash;
+  }
+
+  public String sidecarName() {
     return DiffSidecar.name(session.number(), diff);
   }
 
+  /** The names that its files have, or had before it was marked as kept or as mergeable. */
+  List<String> fileNames() {
+    return List.of(diff.with(true).fileName(), diff.with(false).fileName(), sidecarName());
+  }
+
   /**
-   * @throws DamagedDiffException if it is missing or damaged
+   * @throws DamagedDiffException if it is missing or damaged, or says something else than this
    */
   DiffSidecar sidecar(Directory directory) throws IOException {
     byte[] bytes;
@@ -87,7 +150,9 @@ public record KeptDiff(
       throw new DamagedDiffException(this, e);
     }
     try {
-      return DiffSidecar.decodeTwice(sidecarName(), bytes);
+      DiffSidecar sidecar = DiffSidecar.decodeTwice(sidecarName(), bytes);
+      if (!of(sidecar, diff).equals(this)) throw new IOException("its sidecar was replaced");
+      return sidecar;
     } catch (IOException e) {
       throw new DamagedDiffException(this, e);
     }
@@ -106,6 +171,7 @@ public record KeptDiff(
         sharesTime,
         volumeBytes,
         fileBytes,
+        checksum,
         proof);
   }
 

@@ -17,9 +17,14 @@ final class LateDirectory implements Directory {
   private final Guard making = new Guard();
   private volatile Optional<Directory> made = Optional.empty();
 
-  LateDirectory(Directory parent, String name) {
+  private LateDirectory(Directory parent, String name) {
     this.parent = parent;
     this.name = name;
+  }
+
+  /** The subdirectory, whether it exists or not. */
+  static Directory of(Directory parent, String name) throws IOException {
+    return parent.has(name) ? parent.child(name) : new LateDirectory(parent, name);
   }
 
   /**
@@ -58,6 +63,16 @@ final class LateDirectory implements Directory {
   @Override
   public void scan(Visitor visitor) throws IOException {
     if (made.isPresent()) made.get().scan(visitor);
+  }
+
+  @Override
+  public long sizeBytes(String file) throws IOException {
+    return existing(file).sizeBytes(file);
+  }
+
+  @Override
+  public long metadataBytes() throws IOException {
+    return parent.metadataBytes();
   }
 
   @Override

@@ -4,9 +4,7 @@ import io.backstay.model.Cut;
 import io.backstay.seam.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
@@ -16,21 +14,32 @@ import java.util.stream.Stream;
  * X2).
  */
 public final class Recognition {
-  private static final long CACHE_BYTES = 8 << 20;
-
-  /** Approximate size of a cut in a map. */
-  private static final int CUT_BYTES = 80;
-
   private final Directory directory;
   private final DiffSet diffs;
   private final AppliedCuts applied;
-  private final SharedCache<String, Map<Long, Long>> merged =
-      new SharedCache<>(CACHE_BYTES, marks -> (long) marks.size() * CUT_BYTES);
+  private final ChainMemory memory;
+  private final FileCheck files;
 
-  Recognition(Directory directory, DiffSet diffs, AppliedCuts applied) {
+  /** Checks that the files of a listed diff exist and agree with the list. */
+  interface FileCheck {
+    boolean isIntact(KeptDiff kept) throws IOException;
+  }
+
+  /**
+   * @param files asked before a diff counts as stored, because its sender then deletes its own copy
+   *     (rule G1)
+   */
+  Recognition(
+      Directory directory,
+      DiffSet diffs,
+      AppliedCuts applied,
+      ChainMemory memory,
+      FileCheck files) {
     this.directory = directory;
     this.diffs = diffs;
     this.applied = applied;
+    this.memory = memory;
+    this.files = files;
   }
 
   /**
@@ -51,7 +60,8 @@ public final class Recognition {
       if (isOther(image, offered.begin()))
         return new DiffPresence.Conflict("gid %d is another cut here".formatted(image.gid()));
     Cut end = offered.end();
-    if (reached(offered, images).equals(end)) return new DiffPresence.Had("all its parts are here");
+    if (reached(offered, images).gid() == end.gid())
+      return new DiffPresence.Had("all its parts are here");
     if (isContradicted(end, images))
       return new DiffPresence.Conflict(
           "gid %d arrives with %s, but the data here of this or later gids belong to another log"
@@ -72,40 +82,35 @@ public final class Recognition {
     if (reached.equals(offered.begin())) return offered;
     DiffSidecar rest = offered.behind(reached);
     // A hash backup may have made a diff with the same gids, and both would have the same name.
-    return diffs.hasGids(rest.diff(true).gids()) ? offered : rest;
+    return diffs.hasGids(rest.diff(true)) ? offered : rest;
   }
 
   /** The last of the diff's cuts that can be reached with the stored images and diffs. */
   private Cut reached(DiffSidecar offered, List<Cut> images) throws IOException {
     if (offered.compared() || offered.cuts().size() < 2) return offered.begin();
-    Map<Long, Cut> cuts = new HashMap<>();
-    for (Cut cut : offered.cuts()) cuts.put(cut.gid(), cut);
     Cut reached = offered.begin();
-    for (Cut image : images)
-      if (image.gid() > reached.gid()) reached = same(cuts, image).orElse(reached);
+    for (Cut image : images) if (image.gid() > reached.gid() && offered.has(image)) reached = image;
     int session = offered.session().number();
     for (KeptDiff kept : diffs.touching(session, reached.gid(), offered.end().gid())) {
       boolean leadsOn = kept.begin().gid() <= reached.gid() && kept.end().gid() > reached.gid();
-      if (leadsOn && kept.diff().isClean()) reached = same(cuts, kept.end()).orElse(reached);
+      if (leadsOn && kept.diff().isClean() && offered.has(kept.end()) && files.isIntact(kept))
+        reached = kept.end();
     }
     return reached;
-  }
-
-  private static Optional<Cut> same(Map<Long, Cut> cuts, Cut here) {
-    return Optional.ofNullable(cuts.get(here.gid())).filter(cut -> !isOther(here, cut));
   }
 
   /**
    * The diff of a comparison is either here as a whole or not at all: no merge and no apply leaves
    * a part of it.
    */
-  private DiffPresence lookAtBridge(DiffSidecar offered, List<Cut> images) {
-    Stream<Cut> ends =
-        diffs.all().stream().filter(kept -> kept.diff().compared()).map(KeptDiff::end);
+  private DiffPresence lookAtBridge(DiffSidecar offered, List<Cut> images) throws IOException {
+    long gid = offered.end().gid();
+    Stream<Cut> ends = diffs.all().compared().touching(gid, gid).stream().map(KeptDiff::end);
     if (Stream.concat(images.stream(), ends).anyMatch(here -> isOther(here, offered.end())))
       return new DiffPresence.Conflict(
           "gid %d is another point here".formatted(offered.end().gid()));
-    return diffs.has(DiffKey.of(KeptDiff.of(offered, offered.diff(false))))
+    Optional<KeptDiff> kept = diffs.find(KeptDiff.of(offered, offered.diff(false)));
+    return kept.isPresent() && files.isIntact(kept.get())
         ? new DiffPresence.Had("it is here")
         : new DiffPresence.Wanted();
   }
@@ -133,12 +138,10 @@ public final class Recognition {
       boolean later = image.session() == cut.session() && image.gid() > cut.gid();
       if (isOther(image, cut) || later && cut.steady().isAfter(image.steady())) return true;
     }
-    for (KeptDiff kept : diffs.touching(cut.session(), cut.gid() + 1, Long.MAX_VALUE))
-      if (cut.steady().isAfter(kept.end().steady())) return true;
-    for (KeptDiff kept : diffs.touching(cut.session(), cut.gid(), cut.gid())) {
-      Long mark = marks(kept).get(cut.gid());
-      if (mark != null && !cut.hasMark(mark)) return true;
-    }
+    for (Span later : diffs.touching(cut.session(), cut.gid() + 1, Long.MAX_VALUE).spans())
+      if (cut.steady().isAfter(later.getFirst().end().steady())) return true;
+    for (KeptDiff kept : diffs.touching(cut.session(), cut.gid(), cut.gid()))
+      if (contradicts(kept, cut)) return true;
     OptionalLong mark = applied.mark(cut.session(), cut.gid());
     return mark.isPresent() && !cut.hasMark(mark.getAsLong());
   }
@@ -151,41 +154,60 @@ public final class Recognition {
       return Optional.of(new DiffPresence.Conflict("%s belongs to another log".formatted(kept)));
     boolean contains =
         kept.begin().gid() <= offered.begin().gid() && kept.end().gid() >= offered.end().gid();
-    Map<Long, Long> marks = contains && kept.cuts() > 1 ? marks(kept) : ends(kept);
-    for (Cut cut : List.of(offered.begin(), offered.end())) {
-      Long mark = marks.get(cut.gid());
-      if (mark != null && !cut.hasMark(mark))
+    for (Cut cut : List.of(offered.begin(), offered.end()))
+      if ((contains || isEnd(kept, cut)) && contradicts(kept, cut))
         return Optional.of(
             new DiffPresence.Conflict(
                 "gid %d of %s is another cut here".formatted(cut.gid(), kept)));
-    }
     boolean holds =
         contains
             && !kept.diff().compared()
             && kept.diff().isClean()
-            && marks.containsKey(offered.begin().gid())
-            && marks.containsKey(offered.end().gid());
+            && has(kept, offered.begin())
+            && has(kept, offered.end());
     boolean same =
         kept.diff().from().equals(offered.from()) && kept.diff().to().equals(offered.to());
-    return holds || contains && same
+    return (holds || contains && same) && files.isIntact(kept)
         ? Optional.of(new DiffPresence.Had("it is in " + kept))
         : Optional.empty();
   }
 
-  private static Map<Long, Long> ends(KeptDiff kept) {
-    return Map.of(kept.begin().gid(), kept.begin().mark(), kept.end().gid(), kept.end().mark());
+  private static boolean isEnd(KeptDiff kept, Cut cut) {
+    return cut.gid() == kept.begin().gid() || cut.gid() == kept.end().gid();
   }
 
-  /** {@link Cut#mark} by gid, for all cuts in the diff. */
-  Map<Long, Long> marks(KeptDiff kept) throws IOException {
-    String name = kept.sidecarName();
-    return merged.get(name, () -> marks(DiffSidecar.decodeTwice(name, directory.read(name))));
+  /** Whether the diff has another cut with the same gid, which must be in its range. */
+  private boolean contradicts(KeptDiff kept, Cut cut) throws IOException {
+    return (isEnd(kept, cut) || kept.cuts() > 1 && !kept.diff().compared()) && !has(kept, cut);
   }
 
-  private static Map<Long, Long> marks(DiffSidecar sidecar) {
-    Map<Long, Long> marks = new HashMap<>();
-    marks.put(sidecar.begin().gid(), sidecar.begin().mark());
-    for (Cut cut : sidecar.cuts()) marks.put(cut.gid(), cut.mark());
-    return marks;
+  /** As {@link DiffSidecar#has}. */
+  private boolean has(KeptDiff kept, Cut cut) throws IOException {
+    if (cut.gid() == kept.begin().gid()) return cut.hasMark(kept.begin().mark());
+    if (cut.gid() == kept.end().gid()) return cut.hasMark(kept.end().mark());
+    return kept.cuts() > 1
+        && memory.merged.get(kept.identity(), () -> kept.sidecar(directory)).has(cut);
+  }
+
+  /** Whether a merged diff was made of this part, so that the part is not needed any more. */
+  boolean replaces(KeptDiff merged, KeptDiff part) throws IOException {
+    boolean compared = merged.diff().compared();
+    return part.diff().compared() == compared
+        && (compared || part.session().equals(merged.session()))
+        && part.diff().isClean()
+        && merged.diff().isClean()
+        && !part.isSame(merged)
+        && has(merged, part.begin())
+        && has(merged, part.end());
+  }
+
+  /** Whether the end of this diff was applied to an image, or is in another diff. */
+  boolean isElsewhere(DiffSidecar sidecar) throws IOException {
+    Cut end = sidecar.end();
+    OptionalLong mark = applied.mark(end.session(), end.gid());
+    if (mark.isPresent() && end.hasMark(mark.getAsLong())) return true;
+    for (KeptDiff other : diffs.all().touching(end.gid(), end.gid()))
+      if (other.begin().gid() <= sidecar.begin().gid() && has(other, end)) return true;
+    return false;
   }
 }

@@ -18,6 +18,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 final class Unpacking implements AutoCloseable {
   private final DiffFiles files;
+  private final Staging staging;
 
   /** The unused ones. There are at most as many as parallel readers. */
   private final ConcurrentLinkedQueue<Bench> idle = new ConcurrentLinkedQueue<>();
@@ -45,8 +46,9 @@ final class Unpacking implements AutoCloseable {
     }
   }
 
-  Unpacking(DiffFiles files) {
+  Unpacking(DiffFiles files, Staging staging) {
     this.files = files;
+    this.staging = staging;
   }
 
   /** Copies a part of a payload to {@code into}, which must have exactly its size. */
@@ -100,7 +102,6 @@ final class Unpacking implements AutoCloseable {
 
   private void unpack(Bench bench, Extent extent, Extent.Payload payload, ByteBuffer into)
       throws IOException {
-    KeptDiff kept = files.chain().get(extent.rank());
     DiffRecord record =
         new DiffRecord(
             extent.at(),
@@ -110,15 +111,17 @@ final class Unpacking implements AutoCloseable {
             0,
             payload.storedBytes(),
             payload.checksum());
-    ByteBuffer stored =
-        files.read(extent.rank(), payload.position(), bench.stored(payload.storedBytes()));
+    ByteBuffer stored = bench.stored(payload.storedBytes());
+    if (!staging.read(extent, stored)) files.read(extent.rank(), payload.position(), stored);
     if (!record.matches(stored))
       throw new DamagedDiffException(
-          kept, payload.position(), "the checksum of %s is wrong".formatted(record));
+          files.diff(extent.rank()),
+          payload.position(),
+          "the checksum of %s is wrong".formatted(record));
     try {
       bench.codecs.unpack(record, stored, into);
     } catch (MalformedDiffException e) {
-      throw new DamagedDiffException(kept, payload.position(), e.getMessage());
+      throw new DamagedDiffException(files.diff(extent.rank()), payload.position(), e.getMessage());
     }
   }
 

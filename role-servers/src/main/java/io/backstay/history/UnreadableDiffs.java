@@ -5,10 +5,13 @@ import io.backstay.seam.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,6 +21,9 @@ import org.slf4j.LoggerFactory;
  * the same diff again. Damaged files are kept for analysis. If a sidecar cannot be read now, it may
  * be readable later.
  *
+ * <p>If a whole directory is lost, only the first {@link #TRACKED_MAX} diffs are tracked. The
+ * others are found again by the next process.
+ *
  * <p>Not thread-safe, except {@link #all}.
  */
 final class UnreadableDiffs {
@@ -25,17 +31,21 @@ final class UnreadableDiffs {
 
   private static final String ASIDE = ".damaged";
 
+  static final int TRACKED_MAX = 2000;
+
   private final Directory directory;
 
   /** By the name of the wdiff, or of its sidecar if only that is left. */
   private final Map<String, LeftOutDiff> damage = new LinkedHashMap<>();
 
-  private volatile List<Unread> unread = List.of();
+  private final List<Unread> unread = new ArrayList<>();
   private volatile List<LeftOutDiff> all = List.of();
+  private volatile boolean isUnread;
+  private boolean hasUntracked;
 
-  private record Unread(String name, String sidecarName, String why) {
-    Diff diff() {
-      return Diff.parse(name).orElseThrow();
+  private record Unread(String name, String sidecarName, String why, Diff diff) {
+    Unread(String name, String sidecarName, String why) {
+      this(name, sidecarName, why, Diff.parse(name).orElseThrow());
     }
   }
 
@@ -45,32 +55,15 @@ final class UnreadableDiffs {
 
   /** The diff with this name. Empty if it cannot be used. */
   Optional<KeptDiff> read(String name, String sidecarName) {
-    List<Unread> still = new ArrayList<>(unread);
-    Optional<KeptDiff> found = read(name, sidecarName, still);
-    unread = List.copyOf(still);
-    say();
-    return found;
-  }
-
-  /** Returns the diffs that can be read now and could not before. */
-  List<KeptDiff> readAgain() {
-    List<Unread> still = new ArrayList<>();
-    List<KeptDiff> found = new ArrayList<>();
-    for (Unread one : unread) read(one.name(), one.sidecarName(), still).ifPresent(found::add);
-    unread = List.copyOf(still);
-    say();
-    return found;
-  }
-
-  private Optional<KeptDiff> read(String name, String sidecarName, List<Unread> still) {
     byte[] sidecar;
     long bytes;
     try {
       sidecar = directory.read(sidecarName);
       bytes = directory.sizeBytes(name);
     } catch (IOException e) {
-      LOG.warn("{}: {} is tried again: {}", directory.description(), sidecarName, e.toString());
-      still.add(new Unread(name, sidecarName, String.valueOf(e.getMessage())));
+      if (!isFull())
+        LOG.warn("{}: {} is tried again: {}", directory.description(), sidecarName, e.toString());
+      unread(new Unread(name, sidecarName, String.valueOf(e.getMessage())));
       return Optional.empty();
     }
     Diff diff = Diff.parse(name).orElseThrow();
@@ -83,6 +76,17 @@ final class UnreadableDiffs {
       damaged(name, diff, String.valueOf(e.getMessage()));
     }
     return Optional.empty();
+  }
+
+  /** Returns the diffs that can be read now and could not before, sorted by gids. */
+  List<KeptDiff> readAgain() {
+    List<Unread> again = List.copyOf(unread);
+    unread.clear();
+    List<KeptDiff> found = new ArrayList<>();
+    for (Unread one : again) read(one.name(), one.sidecarName()).ifPresent(found::add);
+    say();
+    found.sort(Comparator.comparingLong(KeptDiff::fromGid));
+    return found;
   }
 
   private static KeptDiff kept(Diff diff, String sidecarName, byte[] bytes) throws IOException {
@@ -100,30 +104,53 @@ final class UnreadableDiffs {
    * mounted.
    */
   void missing(KeptDiff kept) {
-    List<Unread> still = new ArrayList<>(unread);
-    still.add(new Unread(kept.diff().fileName(), kept.sidecarName(), "its files are missing"));
-    unread = List.copyOf(still);
-    LOG.error("{}: the files of {} are missing", directory.description(), kept);
+    if (!isFull()) LOG.error("{}: the files of {} are missing", directory.description(), kept);
+    unread(new Unread(kept.diff().fileName(), kept.sidecarName(), "its files are missing"));
+  }
+
+  private void unread(Unread one) {
+    if (isFull()) return;
+    unread.add(one);
     say();
   }
 
   void damaged(String name, Diff diff, String why) {
+    if (isFull()) return;
     damage.put(name, new LeftOutDiff(diff, why));
     LOG.error("{}: {} cannot be used and is left out: {}", directory.description(), name, why);
     say();
   }
 
+  private boolean isFull() {
+    boolean isFull = damage.size() + unread.size() >= TRACKED_MAX;
+    if (isFull && !hasUntracked)
+      LOG.error(
+          "{}: more than {} diffs cannot be used; restart the archive if their files come back",
+          directory.description(),
+          TRACKED_MAX);
+    hasUntracked |= isFull;
+    return isFull;
+  }
+
   /**
-   * Renames damaged files with these gids, because a good diff will get their names. Their data
-   * stay.
+   * Renames damaged files with the gids of a good diff, which will get their names. Their data is
+   * kept.
    */
-  void makeRoom(String gids) throws IOException {
-    if (all.stream().noneMatch(one -> one.diff().gids().equals(gids))) return;
-    for (String name : directory.list()) {
-      Optional<String> its = Diff.parse(name).map(Diff::gids).or(() -> DiffSidecar.gidsIn(name));
-      if (its.equals(Optional.of(gids))) directory.rename(name, name + ASIDE);
-    }
-    forget(diff -> diff.gids().equals(gids));
+  void makeRoom(KeptDiff good) throws IOException {
+    String gids = good.diff().gids();
+    Set<String> names = new TreeSet<>();
+    if (all.stream().anyMatch(one -> one.diff().gids().equals(gids)))
+      directory.scan(name -> {
+        if (name.contains(gids) && gidsIn(name).equals(Optional.of(gids))) names.add(name);
+      });
+    else if (hasUntracked)
+      for (String name : good.fileNames()) if (directory.has(name)) names.add(name);
+    for (String name : names) directory.rename(name, name + ASIDE);
+    if (!all.isEmpty()) forget(diff -> diff.gids().equals(gids));
+  }
+
+  private static Optional<String> gidsIn(String name) {
+    return Diff.parse(name).map(Diff::gids).or(() -> DiffSidecar.gidsIn(name));
   }
 
   /** Removes the entries of diffs that are not needed any more. Damaged wdiffs stay on the disk. */
@@ -136,7 +163,7 @@ final class UnreadableDiffs {
 
   private void forget(Predicate<Diff> which) {
     damage.values().removeIf(one -> which.test(one.diff()));
-    unread = unread.stream().filter(one -> !which.test(one.diff())).toList();
+    unread.removeIf(one -> which.test(one.diff()));
     say();
   }
 
@@ -145,11 +172,12 @@ final class UnreadableDiffs {
     for (Unread one : unread)
       now.add(new LeftOutDiff(one.diff(), "it cannot be read yet: " + one.why()));
     all = List.copyOf(now);
+    isUnread = !unread.isEmpty();
   }
 
   /** Whether some files could not be read and may be readable later. */
   boolean isUnread() {
-    return !unread.isEmpty();
+    return isUnread;
   }
 
   List<LeftOutDiff> all() {

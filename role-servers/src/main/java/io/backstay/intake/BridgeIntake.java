@@ -3,6 +3,7 @@ package io.backstay.intake;
 import io.backstay.chain.Snap;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.PlainPoint;
@@ -55,6 +56,9 @@ import org.slf4j.LoggerFactory;
  */
 final class BridgeIntake {
   private static final Logger LOG = LoggerFactory.getLogger(BridgeIntake.class);
+
+  /** An operation that repeats its request is among this many of the newest hash backups. */
+  private static final int RECENT_MAX = 64;
 
   private final RoleParts parts;
   private final VolumeStore<ArchiveVolume> store;
@@ -121,9 +125,10 @@ final class BridgeIntake {
   /** The result of this operation, if it was already committed and only the answer was lost. */
   private Optional<Message.Committed> committed(Message.OpenImage open) throws IOException {
     DiffStore diffs = histories.of(open.volume());
-    for (KeptDiff kept : diffs.all())
-      if (kept.diff().compared()
-          && diffs.sidecar(kept).operation().equals(Optional.of(open.operation())))
+    Diffs compared = diffs.all().compared();
+    for (KeptDiff kept :
+        compared.subList(Math.max(0, compared.size() - RECENT_MAX), compared.size()))
+      if (diffs.sidecar(kept).operation().equals(Optional.of(open.operation())))
         return Optional.of(committed(kept));
     return Optional.empty();
   }
@@ -196,7 +201,7 @@ final class BridgeIntake {
             parts, channel, resume, point, !mistaken.contains(open.operation()), isDoubted)) {
       BridgeSink sink = new BridgeSink(point, draft, old);
       Message.ImageEnd end = receive(channel, open, resume, hashes, sink);
-      draft.writer().finish();
+      draft.finish();
       DiffSidecar sidecar = sidecar(open, origin, recipe, end, draft.writer());
       KeptDiff kept = draft.commit(diffs, sidecar);
       LOG.info(
@@ -291,6 +296,7 @@ final class BridgeIntake {
         writer.packs(),
         writer.checksums(),
         Optional.of(open.operation()),
-        end.proof());
+        end.proof(),
+        writer.table());
   }
 }

@@ -1,5 +1,6 @@
 package io.backstay.intake;
 
+import io.backstay.diff.DiffChecksums;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -24,6 +25,7 @@ import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -213,11 +215,14 @@ public final class DiffIntake {
       throws IOException, InterruptedException {
     Optional<String> fault = Optional.empty();
     Optional<NoSpaceException> full = Optional.empty();
+    DiffChecksums.InOrder offered = new DiffChecksums(sidecar).new InOrder();
     try (BufferPool.Lease lease = parts.pool().take();
         VolumeDiffs.Receiving receiving = diffs.receive(volume, sidecar, lease.buffer())) {
       for (long at = 0; at < sidecar.fileBytes(); ) {
         try (Payload payload = piece(channel, sidecar, at)) {
-          boolean damaged = payload.firstDamagedBlock() >= 0 || !isOffered(sidecar, at, payload);
+          boolean damaged =
+              payload.firstDamagedBlock() >= 0
+                  || !Arrays.stream(payload.checksums()).allMatch(offered::accepts);
           if (damaged && fault.isEmpty()) fault = Optional.of("damaged data at byte " + at);
           // After an error, the rest is read and discarded, so that the proxy gets the answer.
           if (fault.isEmpty() && full.isEmpty()) {
@@ -255,14 +260,5 @@ public final class DiffIntake {
     throw new IOException(
         "expected the wdiff from byte %d of %d, got %s with %d bytes"
             .formatted(at, sidecar.fileBytes(), frame.message(), bytes));
-  }
-
-  private static boolean isOffered(DiffSidecar sidecar, long at, Payload payload) {
-    int first = (int) (at / Payload.CHECKSUM_BLOCK);
-    int[] checksums = payload.checksums();
-    for (int i = 0; i < checksums.length; i++) {
-      if (checksums[i] != sidecar.checksum(first + i)) return false;
-    }
-    return true;
   }
 }

@@ -1,9 +1,10 @@
 package io.backstay.points;
 
-import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
+import io.backstay.history.Span;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Image;
 import io.backstay.model.Cut;
@@ -17,7 +18,9 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -28,25 +31,22 @@ import java.util.stream.Stream;
  */
 public final class Branches {
   private final Image image;
-  private final List<KeptDiff> all;
+  private final Diffs all;
 
   /** Bridges that are not in a branch yet. */
   private final Set<KeptDiff> bridges;
 
-  private final List<List<KeptDiff>> found = new ArrayList<>();
+  private final List<Diffs> found = new ArrayList<>();
 
-  private Branches(Image image, List<KeptDiff> all) {
+  private Branches(Image image, Diffs all) {
     this.image = image;
     this.all = all;
-    this.bridges =
-        all.stream()
-            .filter(kept -> kept.diff().compared())
-            .collect(Collectors.toCollection(LinkedHashSet::new));
+    this.bridges = new LinkedHashSet<>(all.compared());
   }
 
   /** The diffs of each branch, oldest first. */
-  public static List<List<KeptDiff>> of(ArchiveVolume volume, Image image, DiffStore diffs) {
-    return volume.isLogged() ? of(image, diffs.all()) : ofPlain(image, diffs.all());
+  public static List<Diffs> of(ArchiveVolume volume, Image image, Diffs all) {
+    return volume.isLogged() ? of(image, all) : ofPlain(image, all);
   }
 
   /**
@@ -54,37 +54,66 @@ public final class Branches {
    * branch. After a forced change of the primary archive, both archives may have continued from the
    * same point.
    */
-  static List<List<KeptDiff>> ofPlain(Image image, List<KeptDiff> all) {
-    Map<Snap, List<KeptDiff>> next =
-        all.stream()
-            .sorted(Comparator.comparingLong(kept -> kept.diff().to().begin()))
-            .collect(Collectors.groupingBy(kept -> kept.diff().from()));
+  static List<Diffs> ofPlain(Image image, Diffs all) {
+    Map<Snap, List<Span>> next =
+        betweenJunctions(image, all).stream()
+            .sorted(Comparator.comparingLong(span -> span.getFirst().toGid()))
+            .collect(Collectors.groupingBy(span -> span.getFirst().diff().from()));
     // Different diffs may lead to the same point. It is added only once.
     Set<Snap> reached = new HashSet<>();
-    List<List<KeptDiff>> branches = new ArrayList<>();
-    Deque<List<KeptDiff>> unfinished = new ArrayDeque<>(List.of(List.of()));
+    List<Diffs> branches = new ArrayList<>();
+    Deque<List<Span>> unfinished = new ArrayDeque<>(List.of(List.of()));
     while (!unfinished.isEmpty()) {
-      List<KeptDiff> branch = new ArrayList<>(unfinished.pop());
+      List<Span> branch = new ArrayList<>(unfinished.pop());
       while (true) {
-        Snap end = branch.isEmpty() ? image.base().snap() : branch.getLast().diff().to();
-        List<KeptDiff> following =
+        Snap end = branch.isEmpty() ? image.base().snap() : branch.getLast().getLast().diff().to();
+        List<Span> following =
             next.getOrDefault(end, List.of()).stream()
-                .filter(kept -> reached.add(kept.diff().to()))
+                .filter(span -> reached.add(span.getLast().diff().to()))
                 .toList();
         if (following.isEmpty()) break;
-        for (KeptDiff other : following.subList(0, following.size() - 1))
-          unfinished.push(joined(branch, List.of(other)));
+        for (Span other : following.subList(0, following.size() - 1))
+          unfinished.push(Stream.concat(branch.stream(), Stream.of(other)).toList());
         branch.add(following.getLast());
       }
-      branches.add(branch);
+      branches.add(Diffs.ofSpans(branch));
     }
     return branches;
   }
 
+  /** The diffs after an image, in spans that no other diff enters or leaves in their middle. */
+  private static List<Span> betweenJunctions(Image image, Diffs all) {
+    NavigableSet<Long> junctions = new TreeSet<>(forks(all));
+    for (Span span : all.overlapping().spans()) {
+      junctions.addAll(List.of(span.getFirst().fromGid(), span.getLast().toGid()));
+    }
+    List<Span> parts = new ArrayList<>();
+    for (Span span : all.ending(image.base().snap().begin(), Long.MAX_VALUE).spans()) {
+      int from = 0;
+      for (long gid :
+          junctions.subSet(span.getFirst().fromGid(), false, span.getLast().toGid(), false)) {
+        int to = span.endingUpTo(gid);
+        if (to > from) parts.add(span.subList(from, to));
+        from = to;
+      }
+      parts.add(span.subList(from, span.size()));
+    }
+    return parts;
+  }
+
+  /** The gids at which several diffs begin. */
+  private static Set<Long> forks(Diffs all) {
+    Set<Long> seen = new HashSet<>();
+    Set<Long> forks = new HashSet<>();
+    for (KeptDiff kept : all.overlapping())
+      if (!seen.add(kept.fromGid())) forks.add(kept.fromGid());
+    return forks;
+  }
+
   /** For a logged volume. There is one branch more than there are bridges. */
-  static List<List<KeptDiff>> of(Image image, List<KeptDiff> all) {
+  static List<Diffs> of(Image image, Diffs all) {
     Branches branches = new Branches(image, all);
-    branches.follow(image.base().session(), 0, List.of());
+    branches.follow(image.base().session(), 0, Diffs.NONE);
     return branches.found;
   }
 
@@ -94,17 +123,9 @@ public final class Branches {
    * branches continue.
    */
   public static Set<Long> bridged(ArchiveVolume volume, DiffStore diffs) {
-    if (!volume.isLogged()) {
-      Map<Long, Long> leading =
-          diffs.all().stream()
-              .collect(
-                  Collectors.groupingBy(kept -> kept.diff().from().begin(), Collectors.counting()));
-      leading.values().removeIf(count -> count < 2);
-      return leading.keySet();
-    }
-    return diffs.all().stream()
+    if (!volume.isLogged()) return forks(diffs.all());
+    return diffs.all().compared().stream()
         .map(KeptDiff::diff)
-        .filter(Diff::compared)
         .flatMap(diff -> Stream.of(diff.from(), diff.to()))
         .filter(Snap::isClean)
         .map(Snap::begin)
@@ -117,41 +138,32 @@ public final class Branches {
    *
    * @throws IOException if no branch leads there
    */
-  public static List<KeptDiff> toFinishApplying(ArchiveVolume volume, Image image, DiffStore diffs)
+  public static Diffs toFinishApplying(ArchiveVolume volume, Image image, DiffStore diffs)
       throws IOException {
     Cut to = image.applying().orElseThrow().to();
-    for (List<KeptDiff> branch : of(volume, image, diffs)) {
-      List<KeptDiff> chain = ImageChain.of(image, branch).toFinishApplying();
+    for (Diffs branch : of(volume, image, diffs.all())) {
+      Diffs chain = ImageChain.toFinishApplying(image, branch);
       if (!chain.isEmpty() && chain.getLast().end().equals(to)) return chain;
     }
     throw new IOException("no diffs lead to gid %d any more".formatted(to.gid()));
   }
 
-  private void follow(Session session, long fromGid, List<KeptDiff> before) {
-    List<KeptDiff> own =
-        all.stream()
-            .filter(kept -> kept.session().uuid().equals(session.uuid()))
-            .filter(kept -> !kept.diff().compared() && kept.diff().to().begin() > fromGid)
-            .toList();
-    found.add(joined(before, own));
+  private void follow(Session session, long fromGid, Diffs before) {
+    Diffs own =
+        all.where(kept -> kept.session().uuid().equals(session.uuid()) && !kept.diff().compared())
+            .ending(fromGid, Long.MAX_VALUE);
+    found.add(before.followedBy(own));
     for (KeptDiff bridge : List.copyOf(bridges)) {
       long gid = bridge.diff().from().begin();
       boolean isHere = bridge.begin().session() == session.number() && gid >= fromGid;
       if (!isHere || !bridges.contains(bridge)) continue;
-      List<KeptDiff> upTo =
-          joined(before, own.stream().filter(kept -> kept.diff().to().begin() <= gid).toList());
+      Diffs upTo = before.followedBy(own.ending(fromGid, gid));
       // All ways to a clean state give the same data. If each way were followed, their number would
       // double with each bridge.
       boolean isReached = ImageChain.of(image, upTo).reaches().equals(bridge.diff().from());
       if (!isReached) continue;
       bridges.remove(bridge);
-      follow(bridge.session(), bridge.diff().to().begin(), joined(upTo, List.of(bridge)));
+      follow(bridge.session(), bridge.diff().to().begin(), upTo.followedBy(List.of(bridge)));
     }
-  }
-
-  private static List<KeptDiff> joined(List<KeptDiff> one, List<KeptDiff> other) {
-    List<KeptDiff> joined = new ArrayList<>(one);
-    joined.addAll(other);
-    return joined;
   }
 }

@@ -3,6 +3,7 @@ package io.backstay.points;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.metadata.MetadataFile;
@@ -13,7 +14,6 @@ import io.backstay.wdiff.DiffSidecar;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -56,6 +56,7 @@ public final class BridgeDraft implements Closeable {
           begun.fileBytes() == 0
               ? new SortedDiffWriter(draft, begun.origin().session().uuid(), compression)
               : SortedDiffWriter.goOn(draft, draft.open(), compression);
+      writer.allowTable(SortedDiffWriter.LISTED_BYTES_MAX);
       opened = true;
     } finally {
       if (!opened) draft.close();
@@ -107,7 +108,7 @@ public final class BridgeDraft implements Closeable {
    *
    * @param metadata are read after the files: a backup holds its point before it creates them
    */
-  static void tidy(Directory volume, Supplier<ArchiveVolume> metadata, List<KeptDiff> diffs)
+  static void tidy(Directory volume, Supplier<ArchiveVolume> metadata, Diffs diffs)
       throws IOException {
     Optional<PartialBridge> left = left(volume);
     if (left.isEmpty()) return;
@@ -116,10 +117,11 @@ public final class BridgeDraft implements Closeable {
     long point = left.get().point().gid();
     long begin = left.get().origin().begin().gid();
     boolean isThere =
-        now.image(point).isPresent() || diffs.stream().anyMatch(kept -> kept.end().gid() == point);
+        now.image(point).isPresent()
+            || diffs.touching(point, point).stream().anyMatch(kept -> kept.end().gid() == point);
     boolean isReplaced =
         now.images().stream().anyMatch(image -> image.point().gid() >= begin)
-            || diffs.stream().anyMatch(kept -> kept.diff().compared() && kept.end().gid() >= begin);
+            || diffs.compared().lasts().anyMatch(kept -> kept.end().gid() >= begin);
     if (!isThere || isReplaced) giveUp(volume);
   }
 
@@ -168,6 +170,11 @@ public final class BridgeDraft implements Closeable {
   public void keep() throws IOException {
     draft.flush();
     note(directory).publish(settled);
+  }
+
+  /** No more data may follow. */
+  public void finish() throws IOException {
+    writer.finish(draft);
   }
 
   public KeptDiff commit(DiffStore diffs, DiffSidecar sidecar) throws IOException {

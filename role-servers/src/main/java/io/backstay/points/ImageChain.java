@@ -1,179 +1,181 @@
 package io.backstay.points;
 
 import io.backstay.chain.Diff;
-import io.backstay.chain.DiffChain;
-import io.backstay.chain.ImageState;
 import io.backstay.chain.Snap;
+import io.backstay.history.BinarySearch;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
+import io.backstay.history.Span;
 import io.backstay.images.Image;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.points.QuietTimes.Quiet;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
- * An image and the diffs that follow it without a gap.
+ * An image and the diffs that follow it without a gap. Its states are numbered by
+ * <em>position</em>: 0 is the image, and n is the state after n diffs.
  *
  * @param kept all diffs of the branch
  * @param diffs the diffs of this chain, oldest first
  */
-public record ImageChain(Image image, List<KeptDiff> kept, List<KeptDiff> diffs) {
+public record ImageChain(Image image, Diffs kept, Diffs diffs) {
 
-  public static ImageChain of(Image image, List<KeptDiff> kept) {
-    Map<Diff, KeptDiff> byDiff = byDiff(kept);
-    ImageState state = state(image);
-    List<Diff> chain = new ArrayList<>(DiffChain.toFinishApplying(state, byDiff.keySet()));
-    Snap reached = DiffChain.apply(state.image(), chain);
-    chain.addAll(DiffChain.chain(reached, byDiff.keySet()));
-    return new ImageChain(image, kept, chain.stream().map(byDiff::get).toList());
+  public static ImageChain of(Image image, Diffs kept) {
+    Diffs applying = toFinishApplying(image, kept);
+    Snap reached = applying.reaches(image.base().snap());
+    return new ImageChain(image, kept, applying.followedBy(kept.chain(reached, Long.MAX_VALUE)));
   }
 
-  private static Map<Diff, KeptDiff> byDiff(Collection<KeptDiff> kept) {
-    Map<Diff, KeptDiff> byDiff = new HashMap<>();
-    for (KeptDiff one : kept) byDiff.put(one.diff(), one);
-    return byDiff;
+  /** The diffs that an unfinished apply has to write into the image. */
+  static Diffs toFinishApplying(Image image, Diffs kept) {
+    return image
+        .applying()
+        .map(applying -> kept.chain(image.base().snap(), applying.to().gid()))
+        .orElse(Diffs.NONE);
   }
 
-  static ImageState state(Image image) {
-    return new ImageState(
-        image.base().snap(), image.applying().map(applying -> Snap.clean(applying.to().gid())));
+  /** While diffs are being applied, the image cannot be used for earlier states. */
+  private long usableFrom() {
+    return image.applying().map(applying -> applying.to().gid()).orElse(0L);
   }
 
   /**
    * The image and diffs that make the point of this gid. Empty if they do not lead exactly there.
    */
   Optional<Recipe> recipe(long gid) {
-    Map<Diff, KeptDiff> byDiff = byDiff(kept);
-    return DiffChain.cleanChainUpTo(state(image), byDiff.keySet(), gid)
-        .map(chain -> recipe(gid, chain.stream().map(byDiff::get).toList()));
-  }
-
-  private Recipe recipe(long gid, List<KeptDiff> made) {
+    if (gid < usableFrom()) return Optional.empty();
+    Diffs made = kept.chain(image.base().snap(), gid);
+    if (!made.reaches(image.base().snap()).equals(Snap.clean(gid))) return Optional.empty();
     long sizeBytes = made.isEmpty() ? image.point().sizeBytes() : made.getLast().volumeBytes();
-    return new Recipe(gid, image, made, sizeBytes);
-  }
-
-  /** The diffs that an unfinished apply has to write into the image. */
-  List<KeptDiff> toFinishApplying() {
-    Map<Diff, KeptDiff> byDiff = byDiff(kept);
-    return DiffChain.toFinishApplying(state(image), byDiff.keySet()).stream()
-        .map(byDiff::get)
-        .toList();
+    return Optional.of(new Recipe(gid, image, made, sizeBytes));
   }
 
   /** The newest state of the chain, clean or dirty. */
   Snap reaches() {
-    return DiffChain.apply(image.base().snap(), diffs.stream().map(KeptDiff::diff).toList());
+    return diffs.reaches(image.base().snap());
   }
 
-  /** All clean states, oldest first, without the known quiet time after each. */
-  public List<Point> points() {
-    return points(Collections.nCopies(diffs.size() + 1, Optional.empty()));
+  /** All clean states, oldest first. */
+  List<PointRange> ranges() {
+    List<PointRange> ranges = new ArrayList<>();
+    Snap reached = image.base().snap();
+    if (reached.isClean() && image.applying().isEmpty()) ranges.add(new PointRange(this, 0, 1));
+    int position = 1;
+    for (Span span : diffs.spans()) {
+      Diff first = span.getFirst().diff();
+      long firstGid = Math.max(usableFrom(), first.isClean() ? reached.end() : first.to().end());
+      int skipped = span.endingUpTo(firstGid - 1);
+      if (skipped < span.size())
+        ranges.add(new PointRange(this, position + skipped, position + span.size()));
+      position += span.size();
+      reached = Diffs.reaches(reached, span);
+    }
+    return ranges;
+  }
+
+  /** The gid of the newest clean state. */
+  public Optional<Long> lastPointGid() {
+    return ranges().reversed().stream().findFirst().map(range -> range.gid(range.size() - 1));
+  }
+
+  Cut cut(int position) {
+    return position == 0 ? image.base().end() : diffs.get(position - 1).end();
+  }
+
+  long gid(int position) {
+    return position == 0 ? image.point().gid() : cut(position).gid();
+  }
+
+  Instant time(int position) {
+    return position == 0 ? image.point().time() : cut(position).time();
   }
 
   /**
-   * All clean states, oldest first.
+   * The points at a range of positions, which must be clean states.
    *
    * @param quiet the storage's report about the time after its newest cut
    */
-  List<Point> points(Optional<Quiet> quiet) {
-    return points(quietBehind(quiet));
-  }
-
-  private List<Point> points(List<Optional<Instant>> quietBehind) {
+  List<Point> points(int from, int to, Optional<Quiet> quiet) {
     List<Point> points = new ArrayList<>();
-    Snap reached = image.base().snap();
-    if (reached.isClean() && image.applying().isEmpty())
-      points.add(timed(image.point(), image.base().end(), quietBehind.getFirst(), 0));
-    long usableFrom = image.applying().map(applying -> applying.to().gid()).orElse(0L);
-    for (int i = 0; i < diffs.size(); i++) {
-      reached = DiffChain.apply(reached, diffs.get(i).diff());
-      if (reached.isClean() && reached.begin() >= usableFrom)
-        points.add(timed(point(i), diffs.get(i).end(), quietBehind.get(i + 1), i + 1));
+    Optional<KeptDiff> next =
+        to <= diffs.size() ? Optional.of(diffs.get(to - 1)) : Optional.empty();
+    Optional<Instant> until = quietAfter(to - 1, quiet);
+    for (int position = to - 1; position >= from; position--) {
+      Optional<KeptDiff> leading =
+          position == 0 ? Optional.empty() : Optional.of(diffs.get(position - 1));
+      Cut cut = leading.map(KeptDiff::end).orElse(image.base().end());
+      if (position < to - 1) until = quietAfter(cut, next.orElseThrow(), until);
+      Point point = leading.isEmpty() ? image.point() : point(leading.get(), next);
+      points.add(timed(point, until.map(cut::shown), doubt(point, position, next)));
+      next = leading;
     }
-    return points;
+    return points.reversed();
   }
 
-  /** Adds the clock offset of each point, by gid. */
-  void clocks(Map<Long, Duration> byGid) {
-    clock(image.base().end(), byGid);
-    for (KeptDiff diff : diffs) clock(diff.end(), byGid);
-  }
-
-  private static void clock(Cut cut, Map<Long, Duration> byGid) {
-    cut.clockSet().ifPresent(set -> byGid.put(cut.gid(), set));
-  }
-
-  private Point point(int i) {
-    KeptDiff kept = diffs.get(i);
-    Cut cut = kept.end();
-    boolean isLast = i + 1 == diffs.size();
+  private static Point point(KeptDiff leading, Optional<KeptDiff> next) {
+    Cut cut = leading.end();
     return new Point(
         cut.gid(),
         cut.time(),
         cut.label(),
         true,
-        kept.volumeBytes(),
-        kept.fileBytes(),
-        kept.proof(),
-        isLast ? cut.explicit() : !diffs.get(i + 1).diff().mergeable(),
+        leading.volumeBytes(),
+        leading.fileBytes(),
+        leading.proof(),
+        next.isEmpty() ? cut.explicit() : !next.get().diff().mergeable(),
         Optional.empty());
   }
 
-  /**
-   * @param next index of the diff that continues from the point
-   */
-  private Point timed(Point point, Cut cut, Optional<Instant> until, int next) {
-    boolean isEarlier =
-        next < diffs.size()
-            && diffs.get(next).sharesTime()
-            && diffs.get(next).begin().gid() == point.gid();
-    Instant before = next < 2 ? image.base().end().time() : diffs.get(next - 2).end().time();
-    return new Point(
-        point.gid(),
-        point.time(),
-        point.label(),
-        point.clean(),
-        point.sizeBytes(),
-        point.storedBytes(),
-        point.proof(),
-        point.explicit(),
-        until.map(cut::shown).filter(then -> then.isAfter(point.time())),
-        isEarlier && before.isBefore(point.time())
-            ? Optional.of(new Point.Doubt(before, point.time()))
-            : Optional.empty());
+  /** After a crash, several cuts get the time of the restart, which is right only for the last. */
+  private Optional<Point.Doubt> doubt(Point point, int position, Optional<KeptDiff> next) {
+    return next.filter(diff -> diff.sharesTime() && diff.begin().gid() == point.gid())
+        .map(_ -> cut(Math.max(0, position - 1)).time())
+        .filter(before -> before.isBefore(point.time()))
+        .map(before -> new Point.Doubt(before, point.time()));
+  }
+
+  private static Point timed(Point point, Optional<Instant> until, Optional<Point.Doubt> doubt) {
+    return point.with(until.filter(then -> then.isAfter(point.time())), doubt);
   }
 
   /**
-   * The end of the time without writes after the image and after each diff (rule M4), from the
-   * first write before the next cut or from a report of the storage. These times come from a clock
-   * that is never set back.
+   * The end of the time without writes after a state (rule M4), from the first write before the
+   * next cut or from a report of the storage. It comes from a clock that is never set back.
    */
-  private List<Optional<Instant>> quietBehind(Optional<Quiet> quiet) {
-    List<Optional<Instant>> behind = new ArrayList<>();
-    for (int i = 0; i <= diffs.size(); i++) behind.add(Optional.empty());
-    Cut last = diffs.isEmpty() ? image.base().end() : diffs.getLast().end();
-    behind.set(
-        diffs.size(),
+  private Optional<Instant> quietAfter(int position, Optional<Quiet> quiet) {
+    Optional<Instant> until = Optional.empty();
+    for (int at = position; at < diffs.size(); ) {
+      Span rest = diffs.spanFrom(at);
+      // A diff that begins earlier does not tell when the first write after this cut came.
+      if (rest.getFirst().begin().gid() != cut(at).gid()) return until;
+      long lsid = rest.getFirst().begin().lsid();
+      int idle =
+          !rest.getFirst().isQuiet()
+              ? 0
+              : BinarySearch.first(rest.size(), i -> rest.get(i).end().lsid() != lsid);
+      if (idle > 0) until = rest.get(idle - 1).quietUntil();
+      if (idle < rest.size()) return orElse(rest.get(idle).quietUntil(), until);
+      at += idle;
+    }
+    Cut last = cut(diffs.size());
+    return orElse(
         quiet
             .filter(one -> one.session() == last.session() && one.gid() == last.gid())
-            .map(one -> last.steady(one.at())));
-    for (int i = diffs.size() - 1; i >= 0; i--) {
-      KeptDiff next = diffs.get(i);
-      long here = i == 0 ? image.base().end().gid() : diffs.get(i - 1).end().gid();
-      // A diff that begins earlier does not tell when the first write after this cut came.
-      if (next.begin().gid() != here) continue;
-      Optional<Instant> further = next.isQuiet() ? behind.get(i + 1) : Optional.empty();
-      behind.set(i, further.or(next::quietUntil));
-    }
-    return behind;
+            .map(one -> last.steady(one.at())),
+        until);
+  }
+
+  /** As above, if the result for the next state is known. */
+  private static Optional<Instant> quietAfter(Cut cut, KeptDiff next, Optional<Instant> afterNext) {
+    if (next.begin().gid() != cut.gid()) return Optional.empty();
+    return next.isQuiet() ? orElse(afterNext, next.quietUntil()) : next.quietUntil();
+  }
+
+  private static Optional<Instant> orElse(Optional<Instant> first, Optional<Instant> second) {
+    return first.isPresent() ? first : second;
   }
 }

@@ -12,13 +12,13 @@ import io.backstay.model.Work;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.stream.Collectors;
 
 /**
  * The known damage of a volume's data at this archive, from the results of operations (rules P13
@@ -79,15 +79,18 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
         troubles.add(
             new ReportedProblem(
                 ReportedProblem.Kind.DIFFS_MISSING,
-                missing.stream()
-                    .map(one -> "%s at %s: %s".formatted(one.diff(), archive, one.found()))
-                    .collect(Collectors.joining("; "))));
+                LeftOutDiff.words(missing, one -> "%s at %s".formatted(one, archive))));
       points
           .rewrite(volume)
           .map(rewrite -> new ReportedProblem(ReportedProblem.Kind.REWRITTEN, rewrite.words()))
           .ifPresent(troubles::add);
       return troubles;
-    } catch (IOException e) {
+    } catch (VolumeHistories.StillOpening e) {
+      return List.of(
+          new ReportedProblem(
+              ReportedProblem.Kind.INDEXING,
+              "%s is still indexing its restore points".formatted(archive)));
+    } catch (IOException | UncheckedIOException e) {
       return List.of(
           new ReportedProblem(
               ReportedProblem.Kind.UNREADABLE,
@@ -141,8 +144,11 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
           volume.images().stream().anyMatch(image -> image.point().time().isAfter(doubt.changed()));
       return hasNewImage
           || isOfAnOlderImage(volume, doubt)
-          || histories.of(volume.volume()).all().stream()
-              .filter(kept -> kept.diff().compared())
+          || histories
+              .of(volume.volume())
+              .all()
+              .compared()
+              .lasts()
               .map(KeptDiff::end)
               .anyMatch(end -> end.time().isAfter(doubt.changed()));
     } catch (IOException e) {

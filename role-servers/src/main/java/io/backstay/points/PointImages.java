@@ -3,7 +3,7 @@ package io.backstay.points;
 import io.backstay.history.DamagedDiffException;
 import io.backstay.history.DiffLayer;
 import io.backstay.history.DiffStore;
-import io.backstay.history.KeptDiff;
+import io.backstay.history.Diffs;
 import io.backstay.history.LeftOutDiff;
 import io.backstay.images.Applying;
 import io.backstay.images.ArchiveVolume;
@@ -22,6 +22,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.transfer.Range;
 import io.backstay.volume.VolumeStore;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -58,6 +59,7 @@ public final class PointImages {
     this.store = store;
     this.histories = histories;
     this.lost = new LostImages(store, histories.time());
+    histories.indexChainsOf(volume -> of(volume).chains().stream().map(ImageChain::diffs).toList());
   }
 
   /** Images whose points cannot be restored. */
@@ -71,7 +73,7 @@ public final class PointImages {
    */
   public void look(String volume) {
     if (!lost.look(volume)) return;
-    histories.leaveOutMissing(volume);
+    histories.lookForMissing(volume);
   }
 
   public OpenImages open() {
@@ -113,14 +115,17 @@ public final class PointImages {
             && last.mirrored == mirrored
             && last.deleted.equals(deleted);
     if (same) return last.restorables;
-    List<ImageChain> chains = new ArrayList<>();
-    for (Image image : volume.images())
-      for (List<KeptDiff> kept :
-          gone.contains(image.serial())
-              ? List.<List<KeptDiff>>of()
-              : Branches.of(volume, image, diffs)) chains.add(ImageChain.of(image, kept));
-    RestorablePoints restorables =
-        new RestorablePoints(volume.volume(), chains, quiet, mirrored, deleted);
+    RestorablePoints restorables;
+    try {
+      Diffs all = diffs.all();
+      List<ImageChain> chains = new ArrayList<>();
+      for (Image image : volume.images())
+        if (!gone.contains(image.serial()))
+          for (Diffs kept : Branches.of(volume, image, all)) chains.add(ImageChain.of(image, kept));
+      restorables = new RestorablePoints(volume.volume(), chains, quiet, mirrored, deleted);
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
     known.put(
         volume.volume(),
         new Known(volume.images(), gone, version, quiet, mirrored, deleted, diffs, restorables));
@@ -142,7 +147,12 @@ public final class PointImages {
             && last.images.equals(volume.images())
             && last.seen.equals(seen);
     if (isSame) return last.found;
-    Optional<Rewrite> found = Rewrite.in(volume.images(), diffs.all(), seen);
+    Optional<Rewrite> found;
+    try {
+      found = Rewrite.in(volume.images(), diffs.all(), seen);
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
     looked.put(volume.volume(), new Looked(volume.images(), version, seen, found));
     return found;
   }

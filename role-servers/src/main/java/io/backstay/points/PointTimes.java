@@ -1,5 +1,6 @@
 package io.backstay.points;
 
+import io.backstay.history.BinarySearch;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.model.Point.Doubt;
@@ -7,8 +8,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Decides which times of a volume's points are certain (rule M4). If the system clock of a storage
@@ -24,6 +26,9 @@ import java.util.Optional;
  *
  * <p>An uncertain point may have any time between the earliest and the latest that these clocks
  * show. If the time of a point is earlier than that of the point before it, both are uncertain.
+ *
+ * <p>The points come in blocks, and only the blocks near a change of the clock are read to judge
+ * the others.
  */
 final class PointTimes {
   /** If the clock was not changed for this time, it is considered right. */
@@ -34,9 +39,27 @@ final class PointTimes {
    */
   private static final int STRETCHES_MAX = 16;
 
-  private final List<Point> points;
-  private final Map<Long, Duration> clocks;
+  private final List<Block> blocks;
   private final List<Stretch> stretches = new ArrayList<>();
+  private final List<List<Stretch>> rivals = new ArrayList<>();
+  private final int[] stretchOf;
+
+  /** For each block: the latest of the earliest times of the points before it. */
+  private final Instant[] before;
+
+  /** For each block: the earliest of the latest times of its points and those after it. */
+  private final Instant[] certainFrom;
+
+  /** For each block: the earliest of the earliest times of its points and those after it. */
+  private final Instant[] possibleFrom;
+
+  /**
+   * Consecutive points whose times never decrease, and between which the clock was not changed.
+   *
+   * @param set sum of all earlier changes of the clock
+   * @param first time of the first point
+   */
+  record Block(Duration set, Instant first, Instant last, Supplier<List<Point>> points) {}
 
   /**
    * Points between two changes of the clock.
@@ -50,55 +73,90 @@ final class PointTimes {
     }
   }
 
-  private PointTimes(List<Point> points, Map<Long, Duration> clocks) {
-    this.points = points;
-    this.clocks = clocks;
-  }
-
   /**
-   * @param points by gid
-   * @param clocks sum of all changes of the clock when the point was made, by gid; missing if there
-   *     were none
-   * @return the points, with their doubts
+   * @param blocks sorted by gids
    */
-  static List<Point> judged(List<Point> points, Map<Long, Duration> clocks) {
-    if (clocks.isEmpty() && areInOrder(points)) return points;
-    return inOrder(new PointTimes(points, clocks).byClocks());
+  PointTimes(List<Block> blocks) {
+    this.blocks = blocks;
+    this.stretchOf = new int[blocks.size()];
+    this.before = new Instant[blocks.size() + 1];
+    this.certainFrom = new Instant[blocks.size() + 1];
+    this.possibleFrom = new Instant[blocks.size() + 1];
+    findStretches();
+    findBounds();
   }
 
-  private static boolean areInOrder(List<Point> points) {
-    for (int i = 1; i < points.size(); i++) {
-      Instant time = points.get(i).time();
-      if (time.isBefore(points.get(i - 1).time())
-          || isFall(points.get(i - 1).unchangedUntil(), time)) return false;
-    }
-    return true;
+  /** The points of a block, with their doubts. */
+  List<Point> judged(int block) {
+    return inOrder(byClocks(block), before[block], certainFrom[block + 1]);
+  }
+
+  /** After this many blocks, no point is certainly as old as this time. */
+  int blocksCertainlyUpTo(Instant time) {
+    return BinarySearch.first(blocks.size(), block -> certainFrom[block].isAfter(time));
+  }
+
+  /** After this many blocks, no point is possibly as old as this time. */
+  int blocksPossiblyUpTo(Instant time) {
+    return BinarySearch.first(blocks.size(), block -> possibleFrom[block].isAfter(time));
   }
 
   // ---- what the clocks say
 
-  private List<Point> byClocks() {
-    List<Integer> stretchOf = new ArrayList<>();
-    for (Point point : points) {
-      Duration set = set(point);
-      Instant steady = point.time().minus(set);
-      Stretch here = new Stretch(set, steady, steady);
-      int last = stretches.size() - 1;
-      if (last >= 0 && stretches.get(last).hasClockOf(here))
-        stretches.set(last, new Stretch(set, stretches.get(last).first, steady));
-      else stretches.add(here);
-      stretchOf.add(stretches.size() - 1);
+  private void findStretches() {
+    for (int i = 0; i < blocks.size(); i++) {
+      Block block = blocks.get(i);
+      Stretch here =
+          new Stretch(block.set, block.first.minus(block.set), block.last.minus(block.set));
+      boolean continues = !stretches.isEmpty() && stretches.getLast().hasClockOf(here);
+      stretches.add(
+          continues ? new Stretch(here.set, stretches.removeLast().first, here.last) : here);
+      stretchOf[i] = stretches.size() - 1;
     }
-    List<List<Stretch>> rivals = new ArrayList<>();
     for (int i = 0; i < stretches.size(); i++) rivals.add(rivals(i));
-    List<Point> judged = new ArrayList<>();
-    for (int i = 0; i < points.size(); i++)
-      judged.add(judged(points.get(i), stretchOf.get(i), rivals.get(stretchOf.get(i))));
-    return judged;
   }
 
-  private Duration set(Point point) {
-    return clocks.getOrDefault(point.gid(), Duration.ZERO);
+  private void findBounds() {
+    before[0] = Instant.MIN;
+    for (int i = 0; i < blocks.size(); i++) {
+      before[i + 1] = before[i];
+      certainFrom[i] = possibleFrom[i] = Instant.MAX;
+      for (Doubt times : extremes(i)) {
+        before[i + 1] = later(before[i + 1], times.earliest());
+        certainFrom[i] = earlier(certainFrom[i], times.latest());
+        possibleFrom[i] = earlier(possibleFrom[i], times.earliest());
+      }
+    }
+    certainFrom[blocks.size()] = possibleFrom[blocks.size()] = Instant.MAX;
+    for (int i = blocks.size() - 1; i >= 0; i--) {
+      certainFrom[i] = earlier(certainFrom[i], certainFrom[i + 1]);
+      possibleFrom[i] = earlier(possibleFrom[i], possibleFrom[i + 1]);
+    }
+  }
+
+  /** The possible times of some points of a block, among them the earliest and the latest. */
+  private List<Doubt> extremes(int index) {
+    Block block = blocks.get(index);
+    int stretch = stretchOf[index];
+    Stretch mine = stretches.get(stretch);
+    boolean isLast = index + 1 == blocks.size() || stretchOf[index + 1] != stretch;
+    Instant end = isLast ? block.last : blocks.get(index + 1).first;
+    boolean isNearChange =
+        stretch > 0 && !block.first.minus(block.set).isAfter(mine.first.plus(BELIEVED_AFTER))
+            || stretch + 1 < stretches.size()
+                && !end.minus(block.set).isBefore(mine.last.minus(BELIEVED_AFTER));
+    if (isNearChange)
+      return byClocks(index).stream().map(it -> new Doubt(it.earliest(), it.latest())).toList();
+    return Stream.of(block.first, block.last)
+        .map(time -> shown(new Doubt(time, time), time.minus(block.set), rivals.get(stretch)))
+        .toList();
+  }
+
+  private List<Point> byClocks(int index) {
+    Block block = blocks.get(index);
+    List<Point> points = block.points.get();
+    if (stretches.size() == 1) return points;
+    return points.stream().map(point -> judged(point, block.set, stretchOf[index])).toList();
   }
 
   /** Earlier clock settings that came back later: they may be the right ones for this part. */
@@ -118,37 +176,50 @@ final class PointTimes {
         .anyMatch(clock::hasClockOf);
   }
 
-  private Point judged(Point point, int index, List<Stretch> rivals) {
+  private Point judged(Point point, Duration set, int index) {
     Stretch mine = stretches.get(index);
-    Instant steady = point.time().minus(set(point));
-    Instant until = point.unchangedUntil().minus(set(point));
-    List<Stretch> possible = new ArrayList<>(rivals);
+    Instant steady = point.time().minus(set);
+    Instant until = point.unchangedUntil().minus(set);
+    List<Stretch> possible = new ArrayList<>(rivals.get(index));
     if (index > 0 && !isBefore(index - 1, mine) && !steady.isAfter(mine.first.plus(BELIEVED_AFTER)))
       possible.add(stretches.get(index - 1));
     if (index + 1 < stretches.size()
         && !isBehind(index + 1, mine)
         && !until.isBefore(mine.last.minus(BELIEVED_AFTER))) possible.add(stretches.get(index + 1));
-    Instant earliest = point.time();
-    Instant latest = point.time();
-    for (Stretch other : possible) {
-      Instant then = steady.plus(other.set);
-      if (then.isBefore(earliest)) earliest = then;
-      if (then.isAfter(latest)) latest = then;
+    Doubt times = shown(new Doubt(point.earliest(), point.latest()), steady, possible);
+    return with(point, times.earliest(), times.latest());
+  }
+
+  /** Extends a range by the times that other clocks show at a moment. */
+  private static Doubt shown(Doubt times, Instant steady, List<Stretch> clocks) {
+    Instant earliest = times.earliest();
+    Instant latest = times.latest();
+    for (Stretch other : clocks) {
+      earliest = earlier(earliest, steady.plus(other.set));
+      latest = later(latest, steady.plus(other.set));
     }
-    return with(point, earliest, latest);
+    return new Doubt(earliest, latest);
+  }
+
+  private static Instant earlier(Instant one, Instant other) {
+    return other.isBefore(one) ? other : one;
+  }
+
+  private static Instant later(Instant one, Instant other) {
+    return other.isAfter(one) ? other : one;
   }
 
   // ---- what their order says
 
-  private static List<Point> inOrder(List<Point> points) {
+  private static List<Point> inOrder(List<Point> points, Instant ofEarlier, Instant ofLater) {
     List<Point> judged = new ArrayList<>(points);
-    Instant before = Instant.MIN;
+    Instant before = ofEarlier;
     for (int i = 0; i < points.size(); i++) {
       Point point = points.get(i);
       if (isFall(before, point.latest())) judged.set(i, with(point, point.earliest(), before));
       if (point.earliest().isAfter(before)) before = point.earliest();
     }
-    Instant behind = Instant.MAX;
+    Instant behind = ofLater;
     for (int i = points.size() - 1; i >= 0; i--) {
       Point point = points.get(i);
       if (isFall(point.earliest(), behind))
@@ -160,14 +231,11 @@ final class PointTimes {
   }
 
   private static boolean isFall(Instant from, Instant to) {
-    return from.isAfter(Instant.MIN)
-        && to.isBefore(Instant.MAX)
-        && Duration.between(to, from).compareTo(Cut.CLOCK_SET_MIN) >= 0;
+    return from.isAfter(to) && Duration.between(to, from).compareTo(Cut.CLOCK_SET_MIN) >= 0;
   }
 
   private static Point with(Point point, Instant earliest, Instant latest) {
-    return with(
-        point,
+    return point.with(
         point.quietUntil(),
         earliest.equals(latest) ? Optional.empty() : Optional.of(new Doubt(earliest, latest)));
   }
@@ -177,20 +245,6 @@ final class PointTimes {
    * is not known how long there were no writes after this point.
    */
   private static Point notQuiet(Point point) {
-    return with(point, Optional.empty(), point.doubt());
-  }
-
-  private static Point with(Point point, Optional<Instant> quietUntil, Optional<Doubt> doubt) {
-    return new Point(
-        point.gid(),
-        point.time(),
-        point.label(),
-        point.clean(),
-        point.sizeBytes(),
-        point.storedBytes(),
-        point.proof(),
-        point.explicit(),
-        quietUntil,
-        doubt);
+    return point.with(Optional.empty(), point.doubt());
   }
 }

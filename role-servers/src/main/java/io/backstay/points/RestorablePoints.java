@@ -1,26 +1,30 @@
 package io.backstay.points;
 
+import io.backstay.history.BinarySearch;
 import io.backstay.history.KeptDiff;
+import io.backstay.images.Image;
 import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Session;
 import io.backstay.points.QuietTimes.Quiet;
-import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 
 /**
  * The currently restorable points of a volume, each with the image and the diffs that it needs.
- * Immutable.
+ * Immutable. Its lists compute their points when they are read, so they need little memory unless
+ * they are copied (rule G1). Any method may fail with {@link java.io.UncheckedIOException}.
  */
 public final class RestorablePoints {
   /** Number of points named in a refusal. */
@@ -32,12 +36,12 @@ public final class RestorablePoints {
   private final List<ImageChain> chains;
 
   /** Also those that an operator deleted some days ago, and whose data are still here. */
-  private final List<Point> all;
+  private final PointList all;
 
-  private final List<Point> points;
+  /** The sorted indexes of the deleted ones. */
+  private final int[] deleted;
 
-  /** Serial number of the image that each point needs, by gid. */
-  private final Map<Long, Long> images = new HashMap<>();
+  private final Optional<Point> newest;
 
   /**
    * @param chains of all images of the volume
@@ -57,17 +61,16 @@ public final class RestorablePoints {
             .sorted(
                 Comparator.comparingLong((ImageChain chain) -> chain.image().serial()).reversed())
             .toList();
-    TreeMap<Long, Point> byGid = new TreeMap<>();
-    for (ImageChain chain : this.chains)
-      for (Point point : mirrored ? chain.points() : chain.points(quiet)) {
-        byGid.putIfAbsent(point.gid(), point);
-        images.putIfAbsent(point.gid(), chain.image().serial());
-      }
     // As soon as an apply begins, earlier points are gone, even if an older image still exists.
-    Map<Long, Duration> clocks = new HashMap<>();
-    for (ImageChain chain : this.chains) chain.clocks(clocks);
-    this.all = PointTimes.judged(List.copyOf(byGid.tailMap(oldest()).values()), clocks);
-    this.points = all.stream().filter(point -> !deleted.contains(point.gid())).toList();
+    long oldest = oldest();
+    List<PointRange> ranges =
+        PointRange.union(this.chains).stream()
+            .map(range -> range.without(range.countUpTo(oldest - 1)))
+            .filter(range -> range.size() > 0)
+            .toList();
+    this.all = new PointList(ranges, quiet, mirrored);
+    this.deleted = deleted.stream().mapToInt(all::indexOf).filter(i -> i >= 0).sorted().toArray();
+    this.newest = points().reversed().stream().findFirst();
   }
 
   private long oldest() {
@@ -82,36 +85,57 @@ public final class RestorablePoints {
     return chains;
   }
 
-  /** The points that users see, oldest first. */
+  /** The points that users see, oldest first. For one thread. */
   public List<Point> points() {
-    return points;
+    return all.view(deleted);
   }
 
   /** The same, and those that an operator deleted, as long as they can be brought back. */
   public List<Point> withDeleted() {
-    return all;
+    return all.view(new int[0]);
+  }
+
+  /** The points that users see between two gids, both included, oldest first. */
+  public List<Point> between(long fromGid, long toGid) {
+    int from = before(fromGid);
+    return points().subList(from, Math.max(from, visible(all.countUpTo(toGid))));
   }
 
   /**
-   * A part of the points, oldest first.
+   * The points that decide which one a volume had at a time (rule M4), oldest first: the last one
+   * that is certainly that old, the one after it, and all later ones that may be that old.
    *
-   * @param newest maximum number of points, taken from the newest; 0 means as many as fit, taken
-   *     from the oldest
-   * @param max number of points that fit
+   * @param max if there are more, some in the middle are left out
    */
-  public List<Point> points(long fromGid, int newest, int max) {
-    List<Point> wanted = points.stream().filter(point -> point.gid() >= fromGid).toList();
-    if (newest == 0) return wanted.subList(0, Math.min(max, wanted.size()));
-    return wanted.subList(Math.max(0, wanted.size() - Math.min(newest, max)), wanted.size());
+  public List<Point> around(Instant time, int max) {
+    List<Point> points = points();
+    int next = visible(all.endOfCertainlyUpTo(time));
+    while (next > 0 && points.get(next - 1).latest().isAfter(time)) next--;
+    List<Point> found =
+        new ArrayList<>(points.subList(Math.max(0, next - 1), Math.min(next + 1, points.size())));
+    // A point's doubt may reach back to the time of the point before it, hence one more.
+    int end = Math.min(visible(all.endOfPossiblyUpTo(time)) + 1, points.size());
+    for (int i = next + 1; i < end; i++) {
+      if (points.get(i).earliest().isAfter(time)) continue;
+      if (found.size() == max) found.removeLast();
+      found.add(points.get(i));
+    }
+    return found;
   }
 
   public Optional<Point> newest() {
-    return points.isEmpty() ? Optional.empty() : Optional.of(points.getLast());
+    return newest;
+  }
+
+  /** The point with this gid, even if it is deleted. */
+  public Optional<Point> find(long gid) {
+    return upTo(gid).filter(point -> point.gid() == gid);
   }
 
   /** The newest point that is not later than this gid. */
   public Optional<Point> upTo(long gid) {
-    return all.stream().filter(point -> point.gid() <= gid).reduce((one, later) -> later);
+    int count = all.countUpTo(gid);
+    return count == 0 ? Optional.empty() : Optional.of(withDeleted().get(count - 1));
   }
 
   /**
@@ -134,31 +158,57 @@ public final class RestorablePoints {
     long serial = recipe.image().serial();
     return chains.stream()
         .filter(chain -> chain.image().serial() == serial && chain.recipe(gid).isEmpty())
-        .flatMap(chain -> chain.diffs().stream())
-        .filter(diff -> !recipe.diffs().contains(diff))
-        .map(KeptDiff::diff)
-        .filter(diff -> diff.compared() && diff.from().begin() < gid)
-        .mapToLong(diff -> diff.from().begin())
+        .flatMap(chain -> chain.diffs().compared().stream())
+        .filter(diff -> diff.fromGid() < gid && recipe.diffs().find(diff).isEmpty())
+        .mapToLong(KeptDiff::fromGid)
         .min();
   }
 
   /** Number of points before this gid. */
   public int before(long gid) {
-    return (int) points.stream().filter(point -> point.gid() < gid).count();
+    return gid <= 0 ? 0 : visible(all.countUpTo(gid - 1));
+  }
+
+  /** How many of the first points are not deleted. */
+  private int visible(int count) {
+    return count - BinarySearch.first(deleted.length, i -> deleted[i] >= count);
   }
 
   public boolean has(long gid) {
-    return points.stream().anyMatch(point -> point.gid() == gid);
+    int index = all.indexOf(gid);
+    return index >= 0 && Arrays.binarySearch(deleted, index) < 0;
   }
 
   /** Serial number of the image that the point needs. Empty if there is no such point. */
   public Optional<Long> image(long gid) {
-    return Optional.ofNullable(images.get(gid));
+    int index = all.indexOf(gid);
+    return index < 0 ? Optional.empty() : Optional.of(all.image(index).serial());
+  }
+
+  /** Serial numbers of the images that some of the points need, including deleted points. */
+  public Set<Long> images(LongPredicate gids) {
+    Set<Long> needed = new HashSet<>();
+    for (PointRange range : all.ranges()) {
+      long serial = range.chain().image().serial();
+      for (int i = range.size() - 1; i >= 0 && !needed.contains(serial); i--)
+        if (gids.test(range.gid(i))) needed.add(serial);
+    }
+    return needed;
+  }
+
+  /** The first point after a gid that can be restored only with this image. */
+  public Optional<Point> firstNeeding(Image image, long afterGid) {
+    List<ImageChain> rest =
+        chains.stream().filter(it -> it.image().serial() != image.serial()).toList();
+    RestorablePoints left = new RestorablePoints(volume, rest, Optional.empty(), true, Set.of());
+    return between(afterGid + 1, Long.MAX_VALUE).stream()
+        .filter(point -> !left.has(point.gid()))
+        .findFirst();
   }
 
   /** The image and diffs that make a point. */
   public Optional<Recipe> recipe(long gid) {
-    if (all.stream().noneMatch(point -> point.gid() == gid)) return Optional.empty();
+    if (all.indexOf(gid) < 0) return Optional.empty();
     return chains.stream().flatMap(chain -> chain.recipe(gid).stream()).findFirst();
   }
 
@@ -167,8 +217,12 @@ public final class RestorablePoints {
    */
   public void require(long gid, String attempted) throws RefusedException {
     if (has(gid)) return;
+    List<Point> points = points();
+    int next = before(gid);
     String near =
-        points.stream()
+        points
+            .subList(Math.max(0, next - 2 * NEAR), Math.min(points.size(), next + 2 * NEAR))
+            .stream()
             .sorted(Comparator.comparingLong(point -> Math.abs(point.gid() - gid)))
             .limit(2 * NEAR)
             .map(Point::gid)

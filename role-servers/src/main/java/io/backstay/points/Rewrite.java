@@ -2,8 +2,10 @@ package io.backstay.points;
 
 import static io.backstay.wire.Message.ImageChunk.RANGE_BYTES;
 
-import io.backstay.diff.SortedDiffWriter;
+import io.backstay.history.BinarySearch;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
+import io.backstay.history.Span;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Image;
 import io.backstay.images.PointImage;
@@ -11,12 +13,11 @@ import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.seam.BufferPool;
 import io.backstay.wire.Payload;
-import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Collection;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -40,9 +41,6 @@ public record Rewrite(Instant since, Instant until, long bytes) {
   /** Small volumes are rewritten as a whole in everyday use. */
   static final long USED_BYTES_MIN = 1L << 30;
 
-  /** Of 100 bytes, so many are left if data do not compress; for a log, others are headers. */
-  private static final int INCOMPRESSIBLE_PERCENT = 85;
-
   /** Number of blocks that are compared to find out how much of an image is new. */
   private static final int SAMPLES = 256;
 
@@ -51,7 +49,7 @@ public record Rewrite(Instant since, Instant until, long bytes) {
    *
    * @param seen see {@link #seen}
    */
-  static Optional<Rewrite> in(List<Image> images, Collection<KeptDiff> diffs, Instant seen) {
+  static Optional<Rewrite> in(List<Image> images, Diffs diffs, Instant seen) {
     long usedBytes = images.isEmpty() ? 0 : images.getLast().point().storedBytes();
     if (usedBytes < USED_BYTES_MIN) return Optional.empty();
     return images.stream()
@@ -61,8 +59,20 @@ public record Rewrite(Instant since, Instant until, long bytes) {
         .map(image ->
             new Rewrite(
                 image.rewrittenSince().get(), image.point().time(), image.point().storedBytes()))
-        .or(() ->
-            in(usedBytes, diffs.stream().filter(diff -> diff.end().time().isAfter(seen)).toList()));
+        .or(() -> in(usedBytes, after(seen, diffs)));
+  }
+
+  private static Diffs after(Instant seen, Diffs diffs) {
+    List<Span> later = new ArrayList<>();
+    for (Span span : diffs.spans()) {
+      if (!span.getLast().end().time().isAfter(seen)) continue;
+      int first =
+          span.getFirst().end().time().isAfter(seen)
+              ? 0
+              : BinarySearch.first(span.size(), i -> span.get(i).end().time().isAfter(seen));
+      later.add(span.subList(first, span.size()));
+    }
+    return Diffs.ofSpans(later);
   }
 
   /** When an operator has looked at the volume and set its policy again. */
@@ -73,50 +83,67 @@ public record Rewrite(Instant since, Instant until, long bytes) {
   /**
    * @param usedBytes of the volume
    */
-  static Optional<Rewrite> in(long usedBytes, Collection<KeptDiff> diffs) {
+  static Optional<Rewrite> in(long usedBytes, Diffs diffs) {
     if (usedBytes < USED_BYTES_MIN) return Optional.empty();
     Optional<Rewrite> compared =
-        diffs.stream()
-            .filter(diff -> diff.diff().compared() && diff.cuts() == 1)
-            .filter(diff -> isWithin(BETWEEN_BACKUPS, diff) && isIncompressible(diff))
+        diffs.compared().spans().stream()
+            .filter(span -> span.incompressibleBytes() > usedBytes / 2)
+            .flatMap(Span::stream)
+            .filter(diff -> diff.cuts() == 1)
+            .filter(diff -> isWithin(BETWEEN_BACKUPS, diff) && diff.isIncompressible())
             .filter(diff -> diff.fileBytes() > usedBytes / 2)
             .findFirst()
             .map(diff -> new Rewrite(diff.begin().time(), diff.end().time(), diff.fileBytes()));
-    return compared.or(() -> inLog(usedBytes, diffs));
+    return compared.or(() -> inLog(usedBytes, suspicious(usedBytes, diffs)));
   }
 
-  private static Optional<Rewrite> inLog(long usedBytes, Collection<KeptDiff> diffs) {
-    List<KeptDiff> sudden =
-        diffs.stream()
-            .filter(diff -> !diff.diff().compared())
-            .filter(diff -> isWithin(WITHIN, diff) && isIncompressible(diff))
-            .sorted(Comparator.comparing(diff -> diff.end().time()))
+  /** The spans of a log that have enough incompressible data within a day, judged by their sums. */
+  private static Diffs suspicious(long usedBytes, Diffs diffs) {
+    List<Span> spans =
+        diffs.where(diff -> !diff.diff().compared()).spans().stream()
+            .sorted(Comparator.comparing(span -> span.getFirst().end().steady()))
             .toList();
+    List<Span> found = new ArrayList<>();
+    int first = 0;
+    int taken = 0;
+    long bytes = 0;
+    for (int last = 0; last < spans.size(); last++) {
+      bytes += spans.get(last).incompressibleBytes();
+      Instant since = spans.get(last).getFirst().end().steady().minus(WITHIN);
+      while (spans.get(first).getLast().end().steady().isBefore(since))
+        bytes -= spans.get(first++).incompressibleBytes();
+      if (bytes <= usedBytes / 2) continue;
+      found.addAll(spans.subList(Math.max(first, taken), last + 1));
+      taken = last + 1;
+    }
+    return Diffs.ofSpans(found);
+  }
+
+  private static Optional<Rewrite> inLog(long usedBytes, Diffs diffs) {
     int first = 0;
     long bytes = 0;
-    for (KeptDiff last : sudden) {
+    for (int index = 0; index < diffs.size(); index++) {
+      KeptDiff last = diffs.get(index);
+      if (suddenBytes(last) == 0) continue;
       bytes += last.fileBytes();
-      while (sudden.get(first).begin().time().plus(WITHIN).isBefore(last.end().time()))
-        bytes -= sudden.get(first++).fileBytes();
+      KeptDiff oldest = diffs.get(first);
+      while (suddenBytes(oldest) == 0
+          || oldest.begin().steady().plus(WITHIN).isBefore(last.end().steady())) {
+        bytes -= suddenBytes(oldest);
+        oldest = diffs.get(++first);
+      }
       if (bytes > usedBytes / 2)
-        return Optional.of(new Rewrite(sudden.get(first).begin().time(), last.end().time(), bytes));
+        return Optional.of(new Rewrite(oldest.begin().time(), last.end().time(), bytes));
     }
     return Optional.empty();
   }
 
-  private static boolean isWithin(Duration time, KeptDiff diff) {
-    return !diff.begin().time().plus(time).isBefore(diff.end().time());
+  private static long suddenBytes(KeptDiff diff) {
+    return isWithin(WITHIN, diff) && diff.isIncompressible() ? diff.fileBytes() : 0;
   }
 
-  /** A log has the size of all writes. A comparison has only packs, which are full but the last. */
-  private static boolean isIncompressible(KeptDiff diff) {
-    boolean isCompared = diff.diff().compared();
-    if (!isCompared && diff.begin().session() != diff.end().session()) return false;
-    long rawBytes =
-        isCompared
-            ? (long) diff.packs() * SortedDiffWriter.PACK_BYTES
-            : (diff.end().lsid() - diff.begin().lsid()) * LogLayout.LARGE_BLOCK_BYTES;
-    return rawBytes > 0 && diff.fileBytes() * 100 >= rawBytes * INCOMPRESSIBLE_PERCENT;
+  private static boolean isWithin(Duration time, KeptDiff diff) {
+    return !diff.begin().steady().plus(time).isBefore(diff.end().steady());
   }
 
   // ---- full backups of plain volumes
@@ -151,7 +178,7 @@ public record Rewrite(Instant since, Instant until, long bytes) {
     try (Deflater deflater = new Deflater(Deflater.BEST_SPEED)) {
       deflater.setInput(block.duplicate());
       deflater.finish();
-      byte[] room = new byte[block.remaining() * INCOMPRESSIBLE_PERCENT / 100];
+      byte[] room = new byte[block.remaining() * KeptDiff.INCOMPRESSIBLE_PERCENT / 100];
       deflater.deflate(room);
       return deflater.finished();
     }

@@ -1,21 +1,24 @@
 package io.backstay.points;
 
-import io.backstay.chain.Diff;
-import io.backstay.chain.DiffChain;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.history.ChainMemory;
 import io.backstay.history.DiffPresence;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Image;
 import io.backstay.images.ImageFiles;
 import io.backstay.images.ImageNote;
 import io.backstay.model.Cut;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
 import io.backstay.model.Session;
 import io.backstay.points.QuietTimes.Quiet;
 import io.backstay.seam.Delays;
+import io.backstay.seam.Directory;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
@@ -23,6 +26,7 @@ import io.backstay.volume.VolumeStore;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Message.WdiffVerdict.Verdict;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,7 +35,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -50,6 +58,12 @@ public final class VolumeHistories implements VolumeDiffs {
 
   private static final Duration AGAIN_MAX = Duration.ofMinutes(5);
 
+  /** With fewer diffs, a request may list their directory. */
+  private static final int LISTED_AT_ONCE = 256;
+
+  /** How long a start or a request waits for a long history that is being opened. */
+  private static final Duration OPENING_PATIENCE = Duration.ofSeconds(3);
+
   private final VolumeStore<ArchiveVolume> store;
   private final Time time;
   private final Gate ended;
@@ -58,6 +72,29 @@ public final class VolumeHistories implements VolumeDiffs {
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
   private final QuietTimes quiet;
   private final ChainMemory memory = new ChainMemory();
+  private final Map<String, Opening> openings = new ConcurrentHashMap<>();
+  private final Set<DiffStore> rereading = ConcurrentHashMap.newKeySet();
+
+  /** Each long history that is being opened needs some megabytes. */
+  private final Semaphore openers = new Semaphore(2, true);
+
+  private volatile Optional<HistoryUpkeep> upkeep = Optional.empty();
+
+  /** The diffs of the volume are still being listed or indexed. This ends without any help. */
+  public static final class StillOpening extends IOException {
+    private StillOpening(String volume) {
+      super("the restore points of %s are still being indexed".formatted(volume));
+    }
+
+    public RefusedException refusal() {
+      return new RefusedException(
+          Refusal.of(RefusalCode.STARTING, getMessage())
+              .next("try again shortly; runs and backups continue by themselves"));
+    }
+  }
+
+  /** A long history that is being opened in the background. */
+  private record Opening(Gate done, long deadlineNanos, AtomicReference<IOException> failure) {}
 
   public VolumeHistories(VolumeStore<ArchiveVolume> store, Time time) {
     this.store = store;
@@ -68,19 +105,29 @@ public final class VolumeHistories implements VolumeDiffs {
 
   /**
    * Opens the diffs of all volumes and completes interrupted changes. If a volume cannot be read,
-   * the others are not affected: it is tried again at each use.
+   * the others are not affected: it is tried again at each use. Long histories are opened in the
+   * background, so this takes a few seconds at most for all of them (rule G3).
    */
   public void start() {
     for (ArchiveVolume volume : store.all()) {
       try {
-        of(volume.volume());
+        quiet.start(volume.volume());
+        if (beginOpening(volume.volume()).isEmpty()) tidy(volume.volume());
       } catch (IOException e) {
         LOG.error("{}: its diffs cannot be read", volume.volume(), e);
-        continue;
       }
-      quiet.start(volume.volume());
-      tidy(volume.volume());
     }
+    openings.values().forEach(this::await);
+  }
+
+  /** Lets the background work begin, which needs to know which diffs form chains. */
+  void indexChainsOf(HistoryUpkeep.Chains chains) {
+    upkeep = Optional.of(new HistoryUpkeep(this, chains, time));
+  }
+
+  /** The diffs of the volumes that are open now. */
+  Map<String, DiffStore> open() {
+    return new TreeMap<>(stores);
   }
 
   /** The memory for all readers of chains. */
@@ -95,22 +142,98 @@ public final class VolumeHistories implements VolumeDiffs {
   /** Writes the notes that a crash could lose. */
   public void stop() {
     ended.open();
+    upkeep.ifPresent(HistoryUpkeep::stop);
     quiet.stop();
   }
 
+  /**
+   * @throws StillOpening if the volume has a long history that is not open yet
+   */
   public DiffStore of(String volume) throws IOException {
     DiffStore known = stores.get(volume);
-    return known == null ? opened(volume) : known;
+    if (known == null) {
+      Optional<Opening> slow = beginOpening(volume);
+      slow.ifPresent(this::await);
+      known = stores.get(volume);
+      if (known == null)
+        throw slow.map(its -> its.failure.get()).orElseGet(() -> new StillOpening(volume));
+    }
+    DiffStore diffs = known;
+    upkeep.ifPresent(its -> its.notice(diffs));
+    return diffs;
   }
 
-  private DiffStore opened(String volume) throws IOException {
+  /** Opens a short history at once, and returns empty then. */
+  private Optional<Opening> beginOpening(String volume) throws IOException {
     try (var _ = opening.hold()) {
-      DiffStore known = stores.get(volume);
-      if (known != null) return known;
-      DiffStore opened = DiffStore.open(store.directory(volume));
-      stores.put(volume, opened);
-      if (opened.readAgain()) readAgainSoon(volume, opened);
-      return opened;
+      if (stores.containsKey(volume)) return Optional.empty();
+      if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
+      Directory directory = store.directory(volume);
+      if (!DiffStore.isLarge(directory)) {
+        opened(volume, DiffStore.open(directory, memory));
+        return Optional.empty();
+      }
+      long deadline = time.nanos() + OPENING_PATIENCE.toNanos();
+      Opening slow = new Opening(time.gate(), deadline, new AtomicReference<>());
+      openings.put(volume, slow);
+      time.fork("open diffs of " + volume, () -> openSlowly(volume, directory, slow));
+      return Optional.of(slow);
+    }
+  }
+
+  private void openSlowly(String volume, Directory directory, Opening slow) {
+    openers.acquireUninterruptibly();
+    try {
+      long began = time.nanos();
+      DiffStore diffs = DiffStore.open(directory, memory);
+      LOG.info(
+          "{}: {} diffs were opened in {} ms",
+          volume,
+          diffs.all().size(),
+          Duration.ofNanos(time.nanos() - began).toMillis());
+      try (var _ = opening.hold()) {
+        // Otherwise, the volume's files have got another name meanwhile.
+        if (slow.equals(openings.get(volume))) opened(volume, diffs);
+      }
+    } catch (IOException e) {
+      LOG.error("{}: its diffs cannot be read", volume, e);
+      slow.failure.set(e);
+    } finally {
+      try (var _ = opening.hold()) {
+        openings.remove(volume, slow);
+      }
+      openers.release();
+      slow.done.open();
+    }
+    if (stores.containsKey(volume)) tidy(volume);
+  }
+
+  private void await(Opening slow) {
+    try {
+      long left = slow.deadlineNanos - time.nanos();
+      // A gate lets one thread pass, so each one opens it for the next.
+      if (left > 0 && slow.done.await(Duration.ofNanos(left))) slow.done.open();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void opened(String volume, DiffStore diffs) {
+    stores.put(volume, diffs);
+    readAgainSoon(volume, diffs);
+  }
+
+  /**
+   * Looks for lost diffs now, unless the history is so long that this is done in the background.
+   */
+  void lookForMissing(String volume) {
+    try {
+      DiffStore diffs = of(volume);
+      if (diffs.all().size() < LISTED_AT_ONCE) leaveOutMissing(volume, diffs);
+    } catch (StillOpening e) {
+      // Opening it lists its directory, too.
+    } catch (IOException e) {
+      LOG.warn("{}: cannot check if its diffs exist: {}", volume, e.toString());
     }
   }
 
@@ -118,19 +241,22 @@ public final class VolumeHistories implements VolumeDiffs {
    * As {@link DiffStore#leaveOutMissing}. The missing files may come back, so they are looked for
    * again.
    */
-  void leaveOutMissing(String volume) {
-    try {
-      DiffStore diffs = of(volume);
-      int before = diffs.damage().size();
-      boolean isMissing = diffs.leaveOutMissing();
-      if (isMissing && diffs.damage().size() > before) readAgainSoon(volume, diffs);
-    } catch (IOException e) {
-      LOG.warn("{}: cannot check if its diffs exist: {}", volume, e.toString());
-    }
+  void leaveOutMissing(String volume, DiffStore diffs) throws IOException {
+    diffs.leaveOutMissing();
+    readAgainSoon(volume, diffs);
   }
 
-  private void readAgainSoon(String volume, DiffStore diffs) {
-    time.fork("read diffs of " + volume, () -> readAgain(volume, diffs));
+  void readAgainSoon(String volume, DiffStore diffs) {
+    if (!diffs.hasUnread() || !rereading.add(diffs)) return;
+    time.fork(
+        "read diffs of " + volume,
+        () -> {
+          try {
+            readAgain(volume, diffs);
+          } finally {
+            rereading.remove(diffs);
+          }
+        });
   }
 
   /** Tries until all diffs were read or are not needed any more, with growing delay. */
@@ -154,7 +280,7 @@ public final class VolumeHistories implements VolumeDiffs {
   private static boolean isUnread(String volume, DiffStore diffs) {
     try {
       return diffs.readAgain();
-    } catch (IOException e) {
+    } catch (IOException | UncheckedIOException e) {
       LOG.warn("{}: {}", volume, e.toString());
       return true;
     }
@@ -210,7 +336,9 @@ public final class VolumeHistories implements VolumeDiffs {
   /** The newest stored cut of this session or a later one (rule P3). */
   public Optional<Cut> newestCut(String volume, Session session) throws IOException {
     Stream<Cut> ends =
-        of(volume).all().stream()
+        of(volume)
+            .all()
+            .lasts()
             .filter(kept ->
                 kept.session().number() > session.number()
                     || kept.session().uuid().equals(session.uuid()))
@@ -231,10 +359,10 @@ public final class VolumeHistories implements VolumeDiffs {
 
   @Override
   public boolean leadOn(String volume, Session session, long gid) throws IOException {
-    List<Diff> diffs = of(volume).of(session).stream().map(KeptDiff::diff).toList();
+    Diffs diffs = of(volume).of(session);
     Snap from = Snap.clean(gid);
-    Snap reached = DiffChain.apply(from, DiffChain.chain(from, diffs));
-    return diffs.stream().allMatch(diff -> diff.from().begin() <= reached.begin());
+    Snap reached = diffs.chain(from, Long.MAX_VALUE).reaches(from);
+    return diffs.lasts().allMatch(last -> last.fromGid() <= reached.begin());
   }
 
   @Override
@@ -291,7 +419,7 @@ public final class VolumeHistories implements VolumeDiffs {
         of(volume)
             .forgetUpTo(needed.getAsLong(), "the image at gid %d".formatted(needed.getAsLong()));
       BridgeDraft.tidy(store.directory(volume), () -> store.get(volume), of(volume).all());
-    } catch (IOException e) {
+    } catch (IOException | UncheckedIOException e) {
       LOG.warn("{}: unneeded files stay until the next start: {}", volume, e.toString());
     } finally {
       tidying.unlock();
@@ -302,14 +430,15 @@ public final class VolumeHistories implements VolumeDiffs {
   public void release(String volume) {
     try (var _ = opening.hold()) {
       stores.remove(volume);
+      openings.remove(volume);
       quiet.release(volume);
     }
   }
 
   /** Deletes all diffs of a cleared volume. There is no successor. */
   private void forget(String volume) throws IOException {
+    of(volume).forget(of(volume).all(), "nothing: the volume is cleared");
     try (var _ = opening.hold()) {
-      of(volume).forget(of(volume).all(), "nothing: the volume is cleared");
       stores.remove(volume);
       quiet.forget(volume);
       store.directory(volume).delete(DiffStore.DIRECTORY);

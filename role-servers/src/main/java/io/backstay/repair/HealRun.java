@@ -1,8 +1,11 @@
 package io.backstay.repair;
 
+import io.backstay.chain.Diff;
+import io.backstay.diff.DiffChecksums;
 import io.backstay.diff.DiffDraft;
 import io.backstay.history.DamagedDiffException;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.history.LeftOutDiff;
 import io.backstay.images.CorruptImageException;
@@ -32,6 +35,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.slf4j.Logger;
@@ -85,10 +89,15 @@ final class HealRun {
     List<Image> images = at.store().get(volume).images();
     operation.step(
         "comparing stored data with their checksums",
-        diffs.all().stream().mapToLong(KeptDiff::fileBytes).sum()
-            + images.stream().mapToLong(image -> image.point().sizeBytes()).sum());
+        diffs.all().bytes() + images.stream().mapToLong(image -> image.point().sizeBytes()).sum());
     operation.beginAt(0);
-    for (KeptDiff kept : diffs.all()) heal(diffs, kept);
+    // Span by span from the current list, because reading all of them may take hours.
+    for (long gid = -1, last = diffs.nextGid(); ; ) {
+      Diffs next = diffs.all().ending(gid, last).next();
+      if (next.isEmpty()) break;
+      gid = next.lasts().mapToLong(KeptDiff::toGid).max().orElseThrow();
+      for (KeptDiff kept : List.copyOf(next)) heal(diffs, kept);
+    }
     for (Image image : images) heal(image);
     if (!left.isEmpty()) throw stillDamaged();
     List<LeftOutDiff> missing = at.points().missing(volume);
@@ -128,7 +137,9 @@ final class HealRun {
     return new RefusedException(
         Refusal.of(RefusalCode.SOME_FAILED, "some diffs are missing, or cannot be read at all")
             .attempted("heal %s with the data of %s".formatted(volume, work.from()))
-            .found("healed: %d blocks of 64 KiB; %s".formatted(healed, missing))
+            .found(
+                "healed: %d blocks of 64 KiB; %s"
+                    .formatted(healed, LeftOutDiff.words(missing, Diff::toString)))
             .next(
                 "backstay replicate %s --to %s --archive %s; then repeat this command"
                     .formatted(volume, self(), work.from())));
@@ -174,16 +185,32 @@ final class HealRun {
     try (DiffStore.Pin pin = pinned.get();
         BlockDevice device = pin.open(kept)) {
       DiffSidecar sidecar = pin.sidecar(kept);
-      TreeMap<Long, Integer> damaged = new TreeMap<>();
-      for (long offset = 0; offset < sidecar.fileBytes(); offset += Payload.CHECKSUM_BLOCK) {
-        int expected = sidecar.checksum((int) (offset / Payload.CHECKSUM_BLOCK));
-        if (!isRight(device, offset, sidecar.fileBytes(), expected)) damaged.put(offset, expected);
-      }
-      if (!damaged.isEmpty()) replace(diffs, kept, device, sidecar, damaged);
+      if (!isSound(device, sidecar)) replace(diffs, kept, device, sidecar);
     } catch (DamagedDiffException e) {
       diffs.leaveOut(kept, e.getMessage());
     }
     compared(kept.fileBytes());
+  }
+
+  private boolean isSound(BlockDevice device, DiffSidecar sidecar)
+      throws RefusedException, IOException {
+    if (device.sizeBytes() < sidecar.fileBytes()) return false;
+    DiffChecksums checksums = new DiffChecksums(sidecar);
+    try {
+      for (int block = 0; offset(block) < sidecar.fileBytes(); block++) {
+        operation.checkpoint();
+        int expected = checksums.of(block, device::read);
+        if (!isRight(device, offset(block), sidecar.fileBytes(), expected)) return false;
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.warn("{}: {}: {}", volume, device, e.toString());
+      return false;
+    }
+  }
+
+  private static long offset(int block) {
+    return (long) block * Payload.CHECKSUM_BLOCK;
   }
 
   /** Reads the block into the buffer and compares it with the checksum. */
@@ -200,32 +227,77 @@ final class HealRun {
     return Payload.checksumsOf(buffer.flip())[0] == checksum;
   }
 
-  private void replace(
-      DiffStore diffs,
-      KeptDiff kept,
-      BlockDevice device,
-      DiffSidecar sidecar,
-      TreeMap<Long, Integer> damaged)
+  /** Writes a new file, a few blocks at a time, so that any amount of damage fits into memory. */
+  private void replace(DiffStore diffs, KeptDiff kept, BlockDevice device, DiffSidecar sidecar)
       throws RefusedException, IOException, InterruptedException {
-    var right = ask(kept.end().gid(), Optional.of(sidecar.fileName()), damaged);
-    if (right.size() < damaged.size()) {
-      leave("%d blocks of %s".formatted(damaged.size() - right.size(), kept.diff().fileName()));
-      return;
-    }
     at.store().directory(volume).requireRoom(sidecar.fileBytes());
+    DiffRepair repair = new DiffRepair(device, sidecar);
     try (BufferPool.Lease lease = at.parts().pool().take();
         DiffDraft draft = diffs.draft(lease.buffer())) {
-      for (long offset = 0; offset < sidecar.fileBytes(); offset += Payload.CHECKSUM_BLOCK) {
-        ByteBuffer block = right.get(offset);
-        int expected = sidecar.checksum((int) (offset / Payload.CHECKSUM_BLOCK));
-        if (block == null && !isRight(device, offset, sidecar.fileBytes(), expected))
-          throw new IOException("%s changed while it was being healed".formatted(kept));
-        draft.write(block == null ? buffer : block);
+      for (int block = 0; offset(block) < sidecar.fileBytes(); block += ReadBlocks.BLOCKS_MAX) {
+        List<ByteBuffer> blocks = repair.blocks(block, ReadBlocks.BLOCKS_MAX);
+        if (repair.lost == 0) for (ByteBuffer one : blocks) draft.write(one);
+      }
+      if (repair.lost > 0) {
+        leave("%d blocks of %s".formatted(repair.lost, kept.diff().fileName()));
+        return;
       }
       diffs.heal(kept, draft);
     }
-    healed += damaged.size();
-    LOG.info("{}: {} is healed: {} blocks", volume, kept, damaged.size());
+    healed += repair.fetched;
+    LOG.info("{}: {} is healed: {} blocks", volume, kept, repair.fetched);
+  }
+
+  /** The right blocks of a wdiff: from its file, or else from the other archive. */
+  private final class DiffRepair {
+    private final BlockDevice device;
+    private final DiffSidecar sidecar;
+    private final DiffChecksums checksums;
+    private int fetched;
+    private int lost;
+
+    /** The block of the wdiff's table that was needed last, with its number. */
+    private Map.Entry<Integer, List<ByteBuffer>> table = Map.entry(-1, List.of());
+
+    DiffRepair(BlockDevice device, DiffSidecar sidecar) {
+      this.device = device;
+      this.sidecar = sidecar;
+      this.checksums = new DiffChecksums(sidecar);
+    }
+
+    /** Some blocks, up to the end of the file. Those that nobody has are left out. */
+    List<ByteBuffer> blocks(int first, int count)
+        throws RefusedException, IOException, InterruptedException {
+      TreeMap<Long, ByteBuffer> right = new TreeMap<>();
+      TreeMap<Long, Integer> damaged = new TreeMap<>();
+      for (int block = first;
+          block < first + count && offset(block) < sidecar.fileBytes();
+          block++) {
+        Optional<Integer> expected = expected(block);
+        if (expected.isEmpty()) lost++;
+        else if (isRight(device, offset(block), sidecar.fileBytes(), expected.get()))
+          right.put(offset(block), ByteBuffer.allocate(buffer.remaining()).put(buffer).flip());
+        else damaged.put(offset(block), expected.get());
+      }
+      TreeMap<Long, ByteBuffer> theirs =
+          ask(sidecar.end().gid(), Optional.of(sidecar.fileName()), damaged);
+      fetched += theirs.size();
+      lost += damaged.size() - theirs.size();
+      right.putAll(theirs);
+      operation.checkpoint();
+      return List.copyOf(right.values());
+    }
+
+    /** Empty if the checksum is in a block of the table that nobody has. */
+    private Optional<Integer> expected(int block)
+        throws RefusedException, IOException, InterruptedException {
+      Optional<Integer> needed = checksums.tableBlock(block);
+      if (needed.isPresent() && !needed.get().equals(table.getKey()))
+        table = Map.entry(needed.get(), blocks(needed.get(), 1));
+      if (needed.isPresent() && table.getValue().isEmpty()) return Optional.empty();
+      return Optional.of(
+          checksums.of(block, (_, into) -> into.put(table.getValue().getFirst().duplicate())));
+    }
   }
 
   // ---- images

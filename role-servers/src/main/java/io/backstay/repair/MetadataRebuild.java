@@ -1,7 +1,6 @@
 package io.backstay.repair;
 
 import io.backstay.history.DiffStore;
-import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.ArchiveVolume.State;
 import io.backstay.images.CheckResults;
@@ -56,7 +55,7 @@ public final class MetadataRebuild {
     DiffStore diffs = DiffStore.open(directory);
     diffs.damage().forEach(one -> left.add(one.toString()));
     TreeMap<Integer, Session> sessions = new TreeMap<>();
-    for (KeptDiff kept : diffs.all()) sessions.put(kept.session().number(), kept.session());
+    diffs.all().lasts().forEach(kept -> sessions.put(kept.session().number(), kept.session()));
     for (Image image : images)
       sessions.put(image.base().session().number(), image.base().session());
     long gid = diffs.nextGid();

@@ -55,7 +55,7 @@ final class SamePoint implements AutoCloseable {
       RoleParts parts, String archive, String volume, String holder, Image image)
       throws RefusedException, IOException, InterruptedException {
     for (Cut cut : Stream.of(image.base().end(), image.base().begin()).distinct().toList()) {
-      Command ask = new Command.ListPoints(volume, cut.gid(), 0);
+      Command ask = Command.ListPoints.of(volume, cut.gid());
       boolean isThere =
           ask(parts, archive, ask, Reply.Points.class).points().stream()
               .filter(Point::clean)

@@ -141,9 +141,7 @@ final class SourceProof {
               point =
                   gid.isEmpty()
                       ? there.newest()
-                      : there.points(gid.get(), 0, 1).stream()
-                          .filter(one -> one.gid() == gid.get())
-                          .findFirst();
+                      : there.between(gid.get(), gid.get()).stream().findFirst();
               // The point may be deleted before it is held. The next attempt takes another one.
               if (point.isEmpty()) throw new IOException("the point to compare with is gone");
               return before
@@ -178,7 +176,10 @@ final class SourceProof {
     RestorablePoints here = at.points().of(volume);
     long latest = here.latestGid().orElse(0);
     boolean isTorn =
-        at.histories().of(volume).all().stream()
+        at.histories()
+            .of(volume)
+            .all()
+            .lasts()
             .mapToLong(kept -> kept.end().gid())
             .anyMatch(end -> end > latest && end >= gid);
     if (!isTorn || here.has(gid)) return;

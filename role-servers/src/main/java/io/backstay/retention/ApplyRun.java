@@ -161,7 +161,9 @@ final class ApplyRun {
     boolean kept = false;
     try {
       ByteBuffer bytes = lease.buffer().clear().limit(length);
-      image.readInto(offset, bytes, ~overlay.covered(), unsure(offset, overlay));
+      try (DiffLayer.Fetch _ = overlay.fetch(parts.time())) {
+        image.readInto(offset, bytes, ~overlay.covered(), unsure(offset, overlay));
+      }
       overlay.putInto(bytes);
       range = Range.of(offset, bytes, lease);
       kept = range instanceof Range.Chunk;

@@ -3,6 +3,7 @@ package io.backstay.retention;
 import io.backstay.history.DamagedDiffException;
 import io.backstay.history.DiffLayer;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.Applying;
 import io.backstay.images.ArchiveVolume;
@@ -68,16 +69,16 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
   }
 
   /** The points that {@link #admit} would destroy, and the one that would become the oldest. */
-  public List<RemovalDecision> fates(ArchiveVolume volume, Command.Start start, Work.Apply apply)
+  public Iterable<RemovalDecision> fates(
+      ArchiveVolume volume, Command.Start start, Work.Apply apply)
       throws RefusedException, IOException {
     RestorablePoints restorables = at.points().of(volume);
     long oldest = allowed(volume, restorables, start, apply).gid();
-    return restorables.points().stream()
-        .filter(point -> point.gid() <= oldest)
-        .map(point ->
+    return Fates.of(
+        restorables.between(0, oldest),
+        point ->
             RemovalDecision.of(
-                point, point.gid() < oldest ? List.of() : List.of("the oldest from then on")))
-        .toList();
+                point, point.gid() < oldest ? List.of() : List.of("the oldest from then on")));
   }
 
   /**
@@ -147,10 +148,12 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
     if (begun.isEmpty()) return nothingToFold(operation, apply);
     Image image = begun.get();
     Applying applying = image.applying().get();
-    List<KeptDiff> chain = Branches.toFinishApplying(now, image, at.histories().of(volume));
+    Diffs chain = Branches.toFinishApplying(now, image, at.histories().of(volume));
+    long chainBytes = chain.bytes();
+    KeptDiff last = chain.getLast();
     long storedBytes = rewrite(operation, image, chain);
-    Image folded = folded(image, applying, chain.getLast(), storedBytes);
-    long freed = chain.stream().mapToLong(KeptDiff::fileBytes).sum() + droppedBytes(now, folded);
+    Image folded = folded(image, applying, last, storedBytes);
+    long freed = chainBytes + droppedBytes(now, folded);
     return new Conclusion<>(
         new WorkResult.Applied(
             applying.to().gid(),
@@ -162,7 +165,7 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
         () -> at.histories().tidy(volume));
   }
 
-  private long rewrite(RunningOperation operation, Image image, List<KeptDiff> chain)
+  private long rewrite(RunningOperation operation, Image image, Diffs chain)
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
     Applying applying = image.applying().orElseThrow();
@@ -171,7 +174,7 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
             .of(volume)
             .pin(chain)
             .orElseThrow(() -> new IOException("the diffs of %s changed".formatted(volume)));
-    try (DiffLayer layer = DiffLayer.open(pin, chain, at.histories().memory());
+    try (DiffLayer layer = DiffLayer.openFromDiffs(pin, chain, at.histories().memory());
         ImageFiles files =
             ImageFiles.open(
                 at.store().directory(volume).relief(),

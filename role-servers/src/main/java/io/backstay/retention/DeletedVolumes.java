@@ -4,7 +4,6 @@ import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Deletion;
 import io.backstay.images.Image;
 import io.backstay.model.Names;
-import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -220,9 +219,7 @@ public final class DeletedVolumes {
   private ArchiveVolume without(ArchiveVolume now, long gid) throws RefusedException, IOException {
     removal.requireFree(now, held -> held == gid);
     RestorablePoints restorables = points.of(now);
-    List<Long> left =
-        restorables.withDeleted().stream().map(Point::gid).filter(one -> one != gid).toList();
-    Set<Long> needed = RequiredPoints.images(restorables, left);
+    Set<Long> needed = restorables.images(one -> one != gid);
     List<Image> images =
         now.images().stream()
             .filter(image -> image.point().gid() != gid || needed.contains(image.serial()))

@@ -8,6 +8,7 @@ import io.backstay.diff.DiffMerge;
 import io.backstay.diff.DiffSource;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.diff.SortedDiffWriter;
+import io.backstay.history.BinarySearch;
 import io.backstay.history.DiffStore;
 import io.backstay.history.KeptDiff;
 import io.backstay.model.Compression;
@@ -20,12 +21,18 @@ import io.backstay.wdiff.DiffSidecar;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Combines neighbouring diffs into one. */
 public final class DiffMerging {
   /** Number of extents between two checks whether the operation was stopped. */
   private static final int STRETCHES_AT_ONCE = 1024;
+
+  /** A merged diff lists this many of its newest cuts: 40 minutes, with a cut every 5 s. */
+  private static final int NEWEST_CUTS = 500;
 
   /** Uses the merged diff. */
   public interface Use<T> {
@@ -76,11 +83,12 @@ public final class DiffMerging {
       try (DiffMerge merge = open(pin, parts);
           SortedDiffWriter writer =
               new SortedDiffWriter(draft, parts.getLast().session().uuid(), compression)) {
+        writer.allowTable(SortedDiffWriter.LISTED_BYTES_MAX);
         for (int i = 0; merge.next(); i++) {
           if (i % STRETCHES_AT_ONCE == 0) operation.checkpoint();
           merge.writeCurrentTo(writer);
         }
-        writer.finish();
+        writer.finish(draft);
         draft.finish();
         Diff merged = DiffChain.merge(parts.stream().map(DiffMerging::mergeable).toList());
         Merged result = new Merged(draft, sidecar(parts, merged, writer));
@@ -127,11 +135,13 @@ public final class DiffMerging {
   private DiffSidecar sidecar(List<KeptDiff> parts, Diff merged, SortedDiffWriter writer)
       throws IOException {
     List<Cut> cuts = new ArrayList<>();
+    Set<Cut> ends = parts.stream().map(KeptDiff::end).collect(Collectors.toSet());
     DiffSidecar last = null;
     for (KeptDiff part : parts) {
       last = diffs.sidecar(part);
       for (Cut cut : last.cuts())
         if (cuts.isEmpty() || cut.gid() > cuts.getLast().gid()) cuts.add(cut);
+      thin(cuts, parts.getFirst().begin(), ends);
     }
     return new DiffSidecar(
         last.volume(),
@@ -148,6 +158,21 @@ public final class DiffMerging {
         writer.packs(),
         writer.checksums(),
         last.operation(),
-        last.proof());
+        last.proof(),
+        writer.table());
+  }
+
+  /**
+   * Drops old cuts, so that a merged diff may span any time (rule G11). It keeps the newest ones,
+   * which a proxy may still offer; the ends of its parts, which prove after a crash that they were
+   * merged; and those that tell when the first write came. See {@link DiffSidecar#has}.
+   */
+  private static void thin(List<Cut> cuts, Cut begin, Set<Cut> ends) {
+    if (cuts.size() <= NEWEST_CUTS) return;
+    int written = BinarySearch.first(cuts.size(), i -> cuts.get(i).lsid() > begin.lsid());
+    Set<Cut> first = new HashSet<>(List.of(cuts.getFirst()));
+    first.addAll(cuts.subList(Math.max(0, written - 1), Math.min(cuts.size(), written + 1)));
+    cuts.subList(0, cuts.size() - NEWEST_CUTS)
+        .removeIf(cut -> !ends.contains(cut) && !first.contains(cut));
   }
 }

@@ -10,7 +10,6 @@ import io.backstay.server.RoleParts;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
-import java.util.Set;
 
 /**
  * Points that cannot be removed before a given time (rule T1). A lock is a hold that cannot be
@@ -27,14 +26,11 @@ public record Locks(RoleParts parts, PointImages points) {
         before.withoutHolds(hold -> hold.isLock() && parts.holdClock().isOver(hold.expiry()));
     RetentionPolicy policy = before.retention().orElse(null);
     if (policy == null || policy.lock().isZero()) return noted;
-    List<Point> all = points.of(before).points();
-    Set<Long> locked = Retention.locked(policy, all);
-    for (Point point : all) {
+    for (Point point : Retention.locked(policy, points.of(before).points())) {
       // A point with a time in the future is not locked for longer.
       Instant from = point.time().isAfter(now) ? now : point.time();
       Instant end = from.plus(policy.lock());
-      if (locked.contains(point.gid()) && end.isAfter(now))
-        noted = noted.hold(Hold.lock(point.gid(), end));
+      if (end.isAfter(now)) noted = noted.hold(Hold.lock(point.gid(), end));
     }
     return noted;
   }
@@ -54,6 +50,7 @@ public record Locks(RoleParts parts, PointImages points) {
 
   /** Adds the end of the lock to the reason why a point stays. */
   public static RemovalDecision explained(ArchiveVolume volume, RemovalDecision fate) {
+    if (!fate.reasons().contains(Retention.HELD)) return fate;
     return volume.holds().stream()
         .filter(hold -> hold.isLock() && hold.gid() == fate.gid())
         .findFirst()

@@ -1,14 +1,16 @@
 package io.backstay.retention;
 
 import io.backstay.images.ArchiveVolume;
+import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RemovalDecision;
 import io.backstay.seam.SourceIdentity;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.function.Function;
 
 /**
  * The points that the disks of a virtual machine have of the same moment stay for all disks, or for
@@ -31,25 +33,15 @@ final class MachineMoments {
   }
 
   /**
-   * The same points, and more of them stay.
+   * Gives the reason for a point whose moment stays for another disk.
    *
    * @param other name of another disk's volume
    * @param its the decision for each of its points
    */
-  static List<RemovalDecision> keeping(
-      List<RemovalDecision> fates, String other, List<RemovalDecision> its) {
-    Set<Instant> kept =
-        its.stream()
-            .filter(RemovalDecision::stays)
-            .map(RemovalDecision::time)
-            .collect(Collectors.toSet());
-    return fates.stream()
-        .map(fate -> fate.stays() || !kept.contains(fate.time()) ? fate : kept(fate, other))
-        .toList();
-  }
-
-  private static RemovalDecision kept(RemovalDecision fate, String other) {
-    return new RemovalDecision(
-        fate.gid(), fate.time(), fate.label(), List.of("together with that of " + other));
+  static Function<Point, Optional<String>> keeping(String other, Iterable<RemovalDecision> its) {
+    Set<Instant> kept = new HashSet<>();
+    for (RemovalDecision fate : its) if (fate.stays()) kept.add(fate.time());
+    Optional<String> reason = Optional.of("together with that of " + other);
+    return point -> kept.contains(point.time()) ? reason : Optional.empty();
   }
 }

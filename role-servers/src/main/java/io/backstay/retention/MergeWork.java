@@ -2,6 +2,7 @@ package io.backstay.retention;
 
 import io.backstay.diff.DiffDraft;
 import io.backstay.history.DiffStore;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.model.Compression;
@@ -15,8 +16,6 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.points.ArchiveParts;
 import io.backstay.points.Branches;
-import io.backstay.points.ImageChain;
-import io.backstay.points.RestorablePoints;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
@@ -26,7 +25,6 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -44,43 +42,43 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.Start start, Work.Merge merge)
       throws RefusedException, IOException {
-    List<KeptDiff> chain = chain(before, merge);
-    int destroyed = destroyed(before, chain, merge);
+    int destroyed = destroyed(before, merge);
     return destroyed == 0
         ? before
         : admission.using(
             before, start, "merge", "%d-%d".formatted(merge.fromGid(), merge.toGid()));
   }
 
-  private int destroyed(ArchiveVolume volume, List<KeptDiff> chain, Work.Merge merge)
-      throws IOException {
-    Set<Long> forgotten = forgotten(volume, chain, merge);
-    RestorablePoints restorables = at.points().of(volume);
-    return (int)
-        restorables.points().stream().filter(point -> forgotten.contains(point.gid())).count();
-  }
-
-  private Set<Long> forgotten(ArchiveVolume volume, List<KeptDiff> chain, Work.Merge merge)
-      throws IOException {
-    Set<Long> forgotten = new HashSet<>();
-    MergePlan.runs(chain, merge.fromGid(), merge.toGid(), stays(volume))
-        .forEach(run -> forgotten.addAll(MergePlan.forgotten(run)));
-    return forgotten;
+  private int destroyed(ArchiveVolume volume, Work.Merge merge) throws IOException {
+    int destroyed = 0;
+    for (RemovalDecision fate : fates(volume, merge)) if (!fate.stays()) destroyed++;
+    return destroyed;
   }
 
   /** The effect of the merge on the points between the two gids. */
-  public List<RemovalDecision> fates(ArchiveVolume volume, Work.Merge merge) throws IOException {
-    Set<Long> forgotten = forgotten(volume, chain(volume, merge), merge);
+  public Iterable<RemovalDecision> fates(ArchiveVolume volume, Work.Merge merge)
+      throws IOException {
+    Diffs chain = chain(volume, merge);
+    LongPredicate stays = stays(volume);
     LongPredicate held = admission.held(volume);
-    return at.points().of(volume).points().stream()
-        .filter(point -> point.gid() > merge.fromGid() && point.gid() < merge.toGid())
-        .map(point ->
-            RemovalDecision.of(
-                point,
-                forgotten.contains(point.gid())
-                    ? List.of()
-                    : List.of(reason(point, held.test(point.gid())))))
-        .toList();
+    return Fates.of(
+        at.points().of(volume).between(merge.fromGid() + 1, merge.toGid() - 1),
+        point ->
+            Locks.explained(
+                volume,
+                RemovalDecision.of(
+                    point,
+                    isForgotten(point.gid(), chain, stays)
+                        ? List.of()
+                        : List.of(reason(point, held.test(point.gid()))))));
+  }
+
+  private static boolean isForgotten(long gid, Diffs chain, LongPredicate stays) {
+    int next = chain.endingUpTo(gid);
+    return next > 0
+        && next < chain.size()
+        && chain.get(next).fromGid() == gid
+        && MergePlan.joins(chain.get(next - 1).diff(), chain.get(next), stays);
   }
 
   private static String reason(Point point, boolean held) {
@@ -91,27 +89,25 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
   }
 
   /**
-   * The chain with the most diffs between the two gids, which is that of the oldest image there.
+   * The diffs between the two gids, in the chain that has most of them: that of the oldest image
+   * there.
    */
-  private List<KeptDiff> chain(ArchiveVolume volume, Work.Merge merge) throws IOException {
+  private Diffs chain(ArchiveVolume volume, Work.Merge merge) throws IOException {
+    return chains(volume, merge.fromGid(), merge.toGid()).stream()
+        .max(Comparator.comparingInt(Diffs::size))
+        .orElse(Diffs.NONE);
+  }
+
+  private List<Diffs> chains(ArchiveVolume volume, long fromGid, long toGid) throws IOException {
     return at.points().of(volume).chains().stream()
-        .map(ImageChain::diffs)
-        .max(Comparator.comparingLong(diffs -> within(diffs, merge)))
-        .orElse(List.of());
+        .map(chain -> chain.diffs().within(fromGid, toGid))
+        .toList();
   }
 
   /** Points that must stay: held ones, and those at which bridges begin (rule H1). */
-  private LongPredicate stays(ArchiveVolume volume) throws IOException {
+  public LongPredicate stays(ArchiveVolume volume) throws IOException {
     Set<Long> bridged = Branches.bridged(volume, at.histories().of(volume.volume()));
     return admission.held(volume).or(bridged::contains);
-  }
-
-  private static long within(List<KeptDiff> diffs, Work.Merge merge) {
-    return diffs.stream()
-        .filter(kept ->
-            kept.diff().from().begin() >= merge.fromGid()
-                && kept.diff().to().begin() <= merge.toGid())
-        .count();
   }
 
   @Override
@@ -119,18 +115,19 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
     ArchiveVolume first = at.store().get(volume);
-    List<KeptDiff> before = inside(chain(first, merge), merge);
-    int destroyed = destroyed(first, before, merge);
-    operation.step("merging", bytes(before));
+    Diffs before = chain(first, merge);
+    long bytesBefore = before.bytes();
+    int destroyed = destroyed(first, merge);
+    operation.step("merging", bytesBefore);
     operation.beginAt(0);
-    fold(operation, now -> List.of(chain(now, merge)), merge.fromGid(), merge.toGid(), _ -> false);
-    List<KeptDiff> after = inside(chain(at.store().get(volume), merge), merge);
+    fold(operation, now -> List.of(chain(now, merge)), _ -> false);
+    Diffs after = chain(at.store().get(volume), merge);
     return new Conclusion<>(
         new WorkResult.Merged(
             before.size(),
             after.size(),
-            bytes(before),
-            bytes(after),
+            bytesBefore,
+            after.bytes(),
             destroyed,
             operation.seconds()),
         volumeNow -> volumeNow);
@@ -138,43 +135,41 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
 
   /** The chains whose diffs are merged. */
   private interface Chains {
-    List<List<KeptDiff>> of(ArchiveVolume now) throws IOException;
+    List<Diffs> of(ArchiveVolume now) throws IOException;
   }
 
   /** Merges diffs in all chains, until only points that must stay are left between them. */
   void fold(RunningOperation operation, long fromGid, long toGid, LongPredicate alsoStays)
       throws RefusedException, IOException, InterruptedException {
-    fold(
-        operation,
-        now -> at.points().of(now).chains().stream().map(ImageChain::diffs).toList(),
-        fromGid,
-        toGid,
-        alsoStays);
+    fold(operation, now -> chains(now, fromGid, toGid), alsoStays);
   }
 
-  private void fold(
-      RunningOperation operation, Chains chains, long fromGid, long toGid, LongPredicate alsoStays)
+  /** Each round goes through each chain once, and leaves a 64th of the diffs that it merges. */
+  private void fold(RunningOperation operation, Chains chains, LongPredicate alsoStays)
       throws RefusedException, IOException, InterruptedException {
     long done = 0;
-    while (true) {
-      ArchiveVolume now = at.store().get(operation.volume());
-      LongPredicate stays = stays(now).or(alsoStays);
-      Optional<List<KeptDiff>> step =
-          chains.of(now).stream()
-              .flatMap(chain -> MergePlan.next(chain, fromGid, toGid, stays).stream())
-              .findFirst();
-      if (step.isEmpty()) return;
-      mergeOne(operation, step.get());
-      done += bytes(step.get());
-      operation.durable(done);
+    for (boolean merged = true; merged; ) {
+      merged = false;
+      long doneGid = -1;
+      for (int number = 0; ; ) {
+        ArchiveVolume now = at.store().get(operation.volume());
+        List<Diffs> all = chains.of(now);
+        if (number >= all.size()) break;
+        Diffs chain = all.get(number);
+        Optional<List<KeptDiff>> step =
+            MergePlan.next(chain, chain.endingUpTo(doneGid), stays(now).or(alsoStays));
+        if (step.isEmpty()) {
+          number++;
+          doneGid = -1;
+          continue;
+        }
+        mergeOne(operation, step.get());
+        merged = true;
+        doneGid = step.get().getLast().toGid();
+        done += bytes(step.get());
+        operation.durable(done);
+      }
     }
-  }
-
-  private static List<KeptDiff> inside(List<KeptDiff> chain, Work.Merge merge) {
-    return chain.stream()
-        .filter(kept -> kept.diff().from().begin() >= merge.fromGid())
-        .filter(kept -> kept.diff().to().begin() <= merge.toGid())
-        .toList();
   }
 
   private static long bytes(List<KeptDiff> diffs) {
@@ -241,11 +236,5 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
             .map(Shipping::compression)
             .orElse(Compression.DEFAULT);
     return new DiffMerging(at.histories().of(volume), compression, at.parts().pool());
-  }
-
-  /** All of these neighbouring diffs in order, in groups that may be merged. */
-  public List<List<KeptDiff>> groups(ArchiveVolume volume, List<KeptDiff> chain)
-      throws IOException {
-    return MergePlan.groups(chain, 0, Long.MAX_VALUE, stays(volume));
   }
 }

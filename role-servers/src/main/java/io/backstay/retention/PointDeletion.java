@@ -21,9 +21,7 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /**
  * Deletes one point of a volume and keeps all others. Nobody sees it any more, but its data stay
@@ -66,16 +64,7 @@ public final class PointDeletion implements Task<ArchiveVolume, Work.DeletePoint
       throws RefusedException {
     Optional<Image> image = imageAt(before, gid);
     if (image.isEmpty()) return;
-    Set<Long> left =
-        restorables.chains().stream()
-            .filter(chain -> chain.image().serial() != image.get().serial())
-            .flatMap(chain -> chain.points().stream())
-            .map(Point::gid)
-            .collect(Collectors.toSet());
-    Optional<Point> needing =
-        restorables.points().stream()
-            .filter(point -> point.gid() > gid && !left.contains(point.gid()))
-            .findFirst();
+    Optional<Point> needing = restorables.firstNeeding(image.get(), gid);
     if (needing.isPresent()) throw needed(start, gid, needing.get());
   }
 
@@ -102,11 +91,7 @@ public final class PointDeletion implements Task<ArchiveVolume, Work.DeletePoint
       throws IOException {
     long gid = delete.gid();
     Deletion deletion = Deletion.by(operation.operation(), parts.holdClock().now());
-    long bytes =
-        points.of(operation.volume()).withDeleted().stream()
-            .filter(point -> point.gid() == gid)
-            .mapToLong(Point::storedBytes)
-            .sum();
+    long bytes = points.of(operation.volume()).find(gid).map(Point::storedBytes).orElse(0L);
     return new Conclusion<>(
         new WorkResult.PointDeleted(gid, bytes, Optional.of(deletion.until())),
         before -> {

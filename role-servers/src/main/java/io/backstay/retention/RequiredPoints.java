@@ -2,15 +2,12 @@ package io.backstay.retention;
 
 import io.backstay.images.ArchiveVolume;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
 import io.backstay.points.ImageChain;
 import io.backstay.points.RestorablePoints;
 import java.util.Collection;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * Points that a policy does not keep, but that no merge or apply can remove: the begin and end of a
@@ -31,38 +28,22 @@ final class RequiredPoints {
       ArchiveVolume volume,
       RestorablePoints restorables,
       Collection<Long> bridged,
-      List<RemovalDecision> wanted) {
-    Set<Long> staying =
-        wanted.stream()
-            .filter(RemovalDecision::stays)
-            .map(RemovalDecision::gid)
-            .collect(Collectors.toSet());
-    Optional<Long> oldest =
-        staying.stream().min(Long::compare).flatMap(restorables::leadingOnUpTo).map(Point::gid);
+      Verdicts wanted) {
+    if (wanted.staying() == 0) return Set.of();
+    Optional<Long> oldest = restorables.leadingOnUpTo(wanted.oldestStaying()).map(Point::gid);
     if (oldest.isEmpty()) return Set.of();
     Set<Long> all = new HashSet<>(bridged);
     if (volume.isLogged()) {
       all.add(oldest.get());
-      for (ImageChain chain : restorables.chains()) {
-        List<Point> points = chain.points();
-        if (!points.isEmpty()) all.add(points.getLast().gid());
-      }
+      for (ImageChain chain : restorables.chains()) chain.lastPointGid().ifPresent(all::add);
     }
     all.removeIf(gid -> gid < oldest.get());
-    staying.addAll(all);
-    Set<Long> images = images(restorables, staying);
+    Set<Long> images = restorables.images(gid -> wanted.stays(gid) || all.contains(gid));
     volume.images().stream()
         .filter(image -> image.base().snap().isClean() && images.contains(image.serial()))
         .map(image -> image.point().gid())
         .filter(gid -> gid > oldest.get())
         .forEach(all::add);
     return all;
-  }
-
-  /** Serial numbers of the images that these points need. */
-  static Set<Long> images(RestorablePoints restorables, Collection<Long> gids) {
-    return gids.stream()
-        .flatMap(gid -> restorables.image(gid).stream())
-        .collect(Collectors.toSet());
   }
 }

@@ -27,13 +27,14 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
-import java.util.stream.Collectors;
 
 /**
  * Removes the points of a volume that its policy does not keep (rules T2 to T4). Points between two
@@ -57,66 +58,64 @@ public record RetainWork(
   private static final Duration LATER = Duration.ofDays(1);
 
   /**
-   * The decision for each point, oldest first.
+   * Makes the decision for each point, including deleted ones.
    *
    * @param policy empty to remove only points that an operator deleted
    * @param former policies that count, too
    */
-  private List<RemovalDecision> fates(
-      ArchiveVolume before, Optional<RetentionPolicy> policy, List<FormerPolicy> former)
+  private Function<Point, RemovalDecision> judge(
+      ArchiveVolume before,
+      RestorablePoints restorables,
+      Optional<RetentionPolicy> policy,
+      List<FormerPolicy> former)
       throws IOException {
     ArchiveVolume volume = locks.noted(before);
-    RestorablePoints restorables = points.of(volume);
-    List<Point> seen = restorables.points();
+    Function<Point, RemovalDecision> wanted = wanted(volume, restorables.points(), policy, former);
+    Optional<Rewrite> rewrite = points.rewrite(volume);
+    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::keeping);
+    Set<Long> bridged = Branches.bridged(volume, histories.of(volume.volume()));
+    Verdicts verdicts = new Verdicts(Fates.of(restorables.withDeleted(), wanted));
+    Set<Long> junctions = RequiredPoints.of(volume, restorables, bridged, verdicts);
+    return wanted
+        .andThen(fate -> fate.stays() || !junctions.contains(fate.gid()) ? fate : junction(fate))
+        .andThen(fate -> Locks.explained(volume, fate));
+  }
+
+  /** What the policies want, whether or not the files allow it. */
+  private Function<Point, RemovalDecision> wanted(
+      ArchiveVolume volume,
+      List<Point> seen,
+      Optional<RetentionPolicy> policy,
+      List<FormerPolicy> former)
+      throws IOException {
     LongPredicate held = admission.held(volume);
-    List<RemovalDecision> wanted =
-        policy
-            .map(its -> Retention.decide(its, seen, held))
-            .orElseGet(
-                () -> seen.stream().map(point -> RemovalDecision.of(point, NO_POLICY)).toList());
-    for (FormerPolicy one : former) wanted = one.keeping(wanted, seen, held);
+    Optional<Retention> retention = policy.map(its -> new Retention(its, seen, held));
+    List<Function<Point, Optional<String>>> others = new ArrayList<>();
+    for (FormerPolicy one : former) others.add(one.keeping(seen, held));
     for (ArchiveVolume disk : MachineMoments.others(volume, store.all())) {
       Optional<RetentionPolicy> its = disk.retention().or(() -> policy);
       if (its.isPresent())
-        wanted =
+        others.add(
             MachineMoments.keeping(
-                wanted,
                 disk.volume(),
-                Retention.decide(its.get(), points.of(disk).points(), admission.held(disk)));
+                Retention.decide(its.get(), points.of(disk).points(), admission.held(disk))));
     }
-    wanted = withDeleted(wanted, restorables, held);
-    Optional<Rewrite> rewrite = points.rewrite(volume);
-    if (rewrite.isPresent()) return wanted.stream().map(rewrite.get()::keeping).toList();
-    Set<Long> bridged = Branches.bridged(volume, histories.of(volume.volume()));
-    Set<Long> junctions = RequiredPoints.of(volume, restorables, bridged, wanted);
-    return wanted.stream()
-        .map(fate -> fate.stays() || !junctions.contains(fate.gid()) ? fate : junction(fate))
-        .map(fate -> Locks.explained(volume, fate))
-        .toList();
-  }
-
-  /**
-   * Points that an operator deleted do not count for the policy, and go when their time is over.
-   */
-  private static List<RemovalDecision> withDeleted(
-      List<RemovalDecision> seen, RestorablePoints restorables, LongPredicate held) {
-    Map<Long, RemovalDecision> byGid =
-        seen.stream().collect(Collectors.toMap(RemovalDecision::gid, fate -> fate));
-    return restorables.withDeleted().stream()
-        .map(point ->
-            Optional.ofNullable(byGid.get(point.gid()))
-                .orElseGet(
-                    () -> RemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of())))
-        .toList();
+    return point -> {
+      // Points that an operator deleted do not count for a policy, and go when their time is over.
+      if (volume.deletedPoints().containsKey(point.gid()))
+        return RemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of());
+      if (retention.isEmpty()) return RemovalDecision.of(point, NO_POLICY);
+      RemovalDecision fate = retention.get().decide(point);
+      for (int i = 0; i < others.size() && !fate.stays(); i++)
+        fate =
+            RemovalDecision.of(point, others.get(i).apply(point).map(List::of).orElse(List.of()));
+      return fate;
+    };
   }
 
   private static RemovalDecision junction(RemovalDecision fate) {
     return new RemovalDecision(
         fate.gid(), fate.time(), fate.label(), List.of(RequiredPoints.REASON));
-  }
-
-  private static List<Long> staying(List<RemovalDecision> fates) {
-    return fates.stream().filter(RemovalDecision::stays).map(RemovalDecision::gid).toList();
   }
 
   /** Shows the effect of a policy, without any change. */
@@ -126,11 +125,9 @@ public record RetainWork(
     if (policy.isEmpty()) return new Reply.Fates(RemovalSummary.NONE);
     // For a policy that somebody only thinks about, what it keeps itself.
     List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : former(volume);
+    RestorablePoints restorables = points.of(volume);
     return Reply.Fates.from(
-        plan.fromGid(),
-        fates(volume, policy, former).stream()
-            .filter(fate -> !volume.deletedPoints().containsKey(fate.gid()))
-            .toList());
+        plan.fromGid(), Fates.of(restorables.points(), judge(volume, restorables, policy, former)));
   }
 
   /** The metadata as it would be with the policies of the plan. It is not stored. */
@@ -170,14 +167,19 @@ public record RetainWork(
     new DestroyCheck(parts.servers())
         .requireExpiry(operation.volume(), operation.operation(), parts.time().now());
     ArchiveVolume volume = store.get(operation.volume());
-    List<RemovalDecision> fates = fates(volume, policy(volume, retain), former(volume));
-    int staying = staying(fates).size();
-    int gone = fates.size() - staying;
-    operation.step("removing %d of %d points".formatted(gone, fates.size()), 0);
+    RestorablePoints restorables = points.of(volume);
+    Verdicts fates =
+        new Verdicts(
+            Fates.of(
+                restorables.withDeleted(),
+                judge(volume, restorables, policy(volume, retain), former(volume))));
+    int staying = fates.staying();
+    int gone = fates.going();
+    operation.step("removing %d of %d points".formatted(gone, staying + gone), 0);
     operation.beginAt(0);
     WorkResult.Retained result = new WorkResult.Retained(staying, gone, operation.seconds());
     if (gone == 0) return new Conclusion<>(result, this::withoutRemoved);
-    Conclusion<ArchiveVolume> done = fold(operation, fates, result);
+    Conclusion<ArchiveVolume> done = fold(operation, restorables, fates, result);
     return new Conclusion<>(
         done.result(), before -> withoutRemoved(done.effect().on(before)), done.cleanup());
   }
@@ -186,43 +188,41 @@ public record RetainWork(
   private ArchiveVolume withoutRemoved(ArchiveVolume before) throws IOException {
     if (before.deletedPoints().isEmpty()) return before;
     Map<Long, Deletion> left = new TreeMap<>();
-    for (Point point : points.of(before).withDeleted()) {
-      Deletion deletion = before.deletedPoints().get(point.gid());
-      if (deletion == null) continue;
-      boolean isOver = parts.holdClock().isOver(deletion.until());
-      left.put(
-          point.gid(), isOver ? deletion.until(parts.holdClock().now().plus(LATER)) : deletion);
-    }
+    RestorablePoints restorables = points.of(before);
+    before
+        .deletedPoints()
+        .forEach((gid, deletion) -> {
+          if (restorables.image(gid).isEmpty()) return;
+          boolean isOver = parts.holdClock().isOver(deletion.until());
+          left.put(gid, isOver ? deletion.until(parts.holdClock().now().plus(LATER)) : deletion);
+        });
     return before.withDeletedPoints(left);
   }
 
   private Conclusion<ArchiveVolume> fold(
-      RunningOperation operation, List<RemovalDecision> fates, WorkResult.Retained result)
+      RunningOperation operation,
+      RestorablePoints decided,
+      Verdicts fates,
+      WorkResult.Retained result)
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
     DiffStore diffs = histories.of(volume);
     // The policy may remove snapshots without a label, although they are marked as kept.
-    Set<Long> staying = Set.copyOf(staying(fates));
-    Set<Long> going =
-        fates.stream()
-            .map(RemovalDecision::gid)
-            .filter(gid -> !staying.contains(gid))
-            .collect(Collectors.toSet());
-    diffs.keep(going, false);
-    long newest = fates.getLast().gid();
-    long oldest = staying(fates).getFirst();
+    diffs.allowMerging(gid -> fates.goes(gid) && decided.image(gid).isPresent());
+    long newest = fates.newest();
+    long oldest = fates.oldestStaying();
     if (oldest < newest)
       try {
-        merges.fold(operation, oldest, newest, staying::contains);
+        merges.fold(operation, oldest, newest, fates::stays);
       } catch (RefusedException e) {
         if (e.refusal().code() != MergeWork.NO_ROOM) throw e;
         return makeRoom(operation, fates, e);
       }
     // This is not needed for a log, in which each point is followed by the next one.
     if (!store.get(volume).isLogged())
-      for (RemovalDecision fate : fates.reversed())
-        if (!fate.stays()) forgetEnd(volume, fate.gid());
-    if (fates.getFirst().gid() == oldest)
+      for (Point point : points.of(volume).withDeleted().reversed())
+        if (fates.goes(point.gid())) forgetEnd(volume, point.gid());
+    if (fates.goingFirst() == 0)
       return new Conclusion<>(
           result, before -> withoutUnneeded(before, fates), () -> histories.tidy(volume));
     Conclusion<ArchiveVolume> applied = apply(operation, oldest);
@@ -238,14 +238,15 @@ public record RetainWork(
 
   /** If the disk is full, removes the oldest points first. The next run merges. */
   private Conclusion<ArchiveVolume> makeRoom(
-      RunningOperation operation, List<RemovalDecision> fates, RefusedException full)
+      RunningOperation operation, Verdicts fates, RefusedException full)
       throws RefusedException, IOException, InterruptedException {
-    long oldest = staying(fates).getFirst();
-    int before = (int) fates.stream().takeWhile(fate -> fate.gid() < oldest).count();
+    long oldest = fates.oldestStaying();
+    int before = fates.goingFirst();
     if (before == 0) throw full;
     Conclusion<ArchiveVolume> applied = apply(operation, oldest);
     return new Conclusion<>(
-        new WorkResult.Retained(fates.size() - before, before, operation.seconds()),
+        new WorkResult.Retained(
+            fates.staying() + fates.going() - before, before, operation.seconds()),
         applied.effect(),
         applied.cleanup());
   }
@@ -260,32 +261,18 @@ public record RetainWork(
         volume,
         before -> {
           boolean leadsOn =
-              diffs.all().stream().anyMatch(kept -> kept.diff().from().begin() == gid);
+              diffs.all().touching(gid, gid).stream().anyMatch(kept -> kept.fromGid() == gid);
           if (leadsOn || admission.held(before).test(gid)) return before;
-          diffs.forget(
-              diffs.all().stream().filter(kept -> kept.diff().to().begin() == gid).toList(),
-              "nothing: by the policy it goes");
+          diffs.forget(diffs.all().ending(gid - 1, gid), "nothing: by the policy it goes");
           return before;
         });
   }
 
   /** Removes images that are needed only by points that are being removed. */
-  private ArchiveVolume withoutUnneeded(ArchiveVolume before, List<RemovalDecision> fates)
-      throws IOException {
+  private ArchiveVolume withoutUnneeded(ArchiveVolume before, Verdicts fates) throws IOException {
     LongPredicate held = admission.held(before);
-    Set<Long> going =
-        fates.stream()
-            .filter(fate -> !fate.stays() && !held.test(fate.gid()))
-            .map(RemovalDecision::gid)
-            .collect(Collectors.toSet());
-    RestorablePoints restorables = points.of(before);
-    List<Long> left =
-        restorables.withDeleted().stream()
-            .map(Point::gid)
-            .filter(gid -> !going.contains(gid))
-            .toList();
-    Set<Long> needed = RequiredPoints.images(restorables, left);
-    long newest = fates.getLast().gid();
+    Set<Long> needed = points.of(before).images(gid -> !fates.goes(gid) || held.test(gid));
+    long newest = fates.newest();
     return before.with(
         before.images().stream()
             .filter(image -> needed.contains(image.serial()) || image.point().gid() > newest)

@@ -3,24 +3,31 @@ package io.backstay.retention;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
-import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.time.temporal.IsoFields;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * Decides which points stay (rules T2 to T4): a pure function of the points and the policy. It does
  * not use the clock. Ages count from the newest point, so a volume that is not backed up any more
  * loses nothing.
+ *
+ * <p>The points are read once, and only those that stay for a period of the calendar are kept in
+ * memory (rule G1).
  */
 public final class Retention {
   /** The reason for a held point. */
@@ -31,97 +38,131 @@ public final class Retention {
    */
   private static final int SAFE_DAYS = 7;
 
-  private final RetentionPolicy policy;
-  private final List<Point> points;
-  private final Map<Long, List<String>> reasons = new LinkedHashMap<>();
-  private final Set<Long> locked = new HashSet<>();
+  /** All zones differ from UTC by multiples of this, so no period begins within such a time. */
+  private static final int QUARTER_SECONDS = 900;
 
-  private Retention(RetentionPolicy policy, List<Point> points) {
-    this.policy = policy;
-    this.points = points;
-    for (Point point : points) reasons.put(point.gid(), new ArrayList<>());
+  /** After a clock was set back, a period may get more points although it is not the last one. */
+  private static final int PERIODS_REVISITED_MAX = 1000;
+
+  private final RetentionPolicy policy;
+  private final LongPredicate held;
+  private final Periods days = new Periods("day", SAFE_DAYS, this::day);
+  private final List<Periods> periods;
+  private final List<Point> labelled = new ArrayList<>();
+
+  /** The reasons that the calendar gives, by gid. */
+  private final Map<Long, List<String>> reasons = new HashMap<>();
+
+  private final Set<Long> firstOfDays = new HashSet<>();
+  private Optional<Point> newest = Optional.empty();
+  private long firstOfLast = Long.MAX_VALUE;
+
+  /** The last hours, days or other periods that have points, each with one of them. */
+  private record Periods(
+      String word, int wanted, Function<Point, String> name, LinkedHashMap<String, Point> points) {
+    Periods(String word, int wanted, Function<Point, String> name) {
+      this(word, wanted, name, new LinkedHashMap<>());
+    }
+
+    void add(Point point, BinaryOperator<Point> choose) {
+      points.merge(name.apply(point), point, choose);
+      if (points.size() - PERIODS_REVISITED_MAX > wanted) points.pollFirstEntry();
+    }
+
+    List<Point> last() {
+      return points.values().stream().skip(Math.max(0, points.size() - wanted)).toList();
+    }
   }
 
   /**
    * @param points oldest first
    * @param held whether the point with this gid is held
    */
-  public static List<RemovalDecision> decide(
-      RetentionPolicy policy, List<Point> points, LongPredicate held) {
-    if (points.isEmpty()) return List.of();
-    Retention retention = new Retention(policy, points);
-    retention.whateverThePolicySays(held);
-    retention.byPolicy();
-    return points.stream()
-        .map(point ->
-            new RemovalDecision(
-                point.gid(), point.time(), point.label(), retention.reasons.get(point.gid())))
-        .toList();
+  Retention(RetentionPolicy policy, List<Point> points, LongPredicate held) {
+    this.policy = policy;
+    this.held = held;
+    this.periods =
+        Stream.of(
+                new Periods("hour", policy.hourly(), this::hour),
+                new Periods("day", policy.daily(), this::day),
+                new Periods("week", policy.weekly(), this::week),
+                new Periods("month", policy.monthly(), point -> day(point).substring(0, 7)),
+                new Periods("year", policy.yearly(), point -> day(point).substring(0, 4)))
+            .filter(one -> one.wanted > 0)
+            .toList();
+    if (points.isEmpty()) return;
+    read(points);
+    if (policy.last() > 0)
+      firstOfLast = points.get(Math.max(0, points.size() - policy.last())).gid();
+    // After a mistake, many new cuts in a short time must not replace all good points.
+    days.last().forEach(point -> firstOfDays.add(point.gid()));
+    for (Periods one : periods)
+      for (Point point : one.last()) stays(point, "the newest of its " + one.word);
+    // As long as there are too few points for the longest period, the oldest point stays as the
+    // first of them.
+    if (!periods.isEmpty() && periods.getLast().points.size() < periods.getLast().wanted)
+      stays(points.getFirst(), "the oldest");
   }
 
-  /**
-   * The points that a lock covers (rule T1): labelled ones, and the newest of each completed hour,
-   * day, week, month or year that the policy keeps. Others may still be merged.
-   */
-  public static Set<Long> locked(RetentionPolicy policy, List<Point> points) {
-    if (points.isEmpty()) return Set.of();
-    Retention retention = new Retention(policy, points);
-    retention.byPolicy();
-    for (Point point : points) if (point.label().isPresent()) retention.locked.add(point.gid());
-    return Set.copyOf(retention.locked);
+  private void read(List<Point> points) {
+    for (Point point : points) {
+      if (newest.isEmpty() || quarter(newest.get()) != quarter(point)) {
+        newest.ifPresent(this::endsQuarter);
+        days.add(point, (first, _) -> first);
+      }
+      if (point.label().isPresent()) labelled.add(point);
+      newest = Optional.of(point);
+    }
+    endsQuarter(newest.orElseThrow());
+  }
+
+  private void endsQuarter(Point point) {
+    for (Periods one : periods) one.add(point, (_, later) -> later);
+  }
+
+  private static long quarter(Point point) {
+    return Math.floorDiv(point.time().getEpochSecond(), QUARTER_SECONDS);
   }
 
   private void stays(Point point, String reason) {
-    reasons.get(point.gid()).add(reason);
+    reasons.computeIfAbsent(point.gid(), _ -> new ArrayList<>()).add(reason);
   }
 
-  private void whateverThePolicySays(LongPredicate held) {
-    stays(points.getLast(), "the newest");
-    for (Point point : points) {
-      point.label().ifPresent(label -> stays(point, "snapshot '%s'".formatted(label)));
-      if (held.test(point.gid())) stays(point, HELD);
-    }
-    // After a mistake, many new cuts in a short time must not replace all good points.
-    Map<String, Point> firsts = new LinkedHashMap<>();
-    for (Point point : points) firsts.putIfAbsent(day(point), point);
-    List<Point> days = List.copyOf(firsts.values());
-    for (Point point : days.subList(Math.max(0, days.size() - SAFE_DAYS), days.size()))
-      stays(point, "the first of its day");
+  /** The decision for one of the points. */
+  RemovalDecision decide(Point point) {
+    Point last = newest.orElseThrow();
+    List<String> why = new ArrayList<>();
+    if (point.gid() == last.gid()) why.add("the newest");
+    point.label().ifPresent(label -> why.add("snapshot '%s'".formatted(label)));
+    if (held.test(point.gid())) why.add(HELD);
+    if (firstOfDays.contains(point.gid())) why.add("the first of its day");
+    if (point.gid() >= firstOfLast) why.add("one of the last " + policy.last());
+    if (!policy.within().isZero() && !point.time().isBefore(last.time().minus(policy.within())))
+      why.add("recent");
+    why.addAll(reasons.getOrDefault(point.gid(), List.of()));
+    return RemovalDecision.of(point, why);
   }
 
-  private void byPolicy() {
-    int size = points.size();
-    for (Point point : points.subList(Math.max(0, size - policy.last()), size))
-      stays(point, "one of the last " + policy.last());
-    Instant since = points.getLast().time().minus(policy.within());
-    if (!policy.within().isZero())
-      for (Point point : points) if (!point.time().isBefore(since)) stays(point, "recent");
-    boolean isFull = true;
-    isFull = newestOfEach("hour", policy.hourly(), this::hour, isFull);
-    isFull = newestOfEach("day", policy.daily(), this::day, isFull);
-    isFull = newestOfEach("week", policy.weekly(), this::week, isFull);
-    isFull = newestOfEach("month", policy.monthly(), point -> day(point).substring(0, 7), isFull);
-    isFull = newestOfEach("year", policy.yearly(), point -> day(point).substring(0, 4), isFull);
-    // As long as there are too few points for the longest period, the oldest point stays as the
-    // first of them.
-    if (!isFull) stays(points.getFirst(), "the oldest");
+  /** The decisions for all points, oldest first. */
+  public static Iterable<RemovalDecision> decide(
+      RetentionPolicy policy, List<Point> points, LongPredicate held) {
+    return Fates.of(points, new Retention(policy, points, held)::decide);
   }
 
   /**
-   * Returns whether there are enough periods with points. If none is wanted, returns {@code
-   * before}.
+   * The points that a lock covers (rule T1), oldest first: labelled ones, and the newest of each
+   * completed hour, day, week, month or year that the policy keeps. Others may still be merged.
    */
-  private boolean newestOfEach(
-      String word, int wanted, Function<Point, String> bucket, boolean before) {
-    if (wanted == 0) return before;
-    Map<String, Point> newest = new LinkedHashMap<>();
-    for (Point point : points) newest.put(bucket.apply(point), point);
-    List<Point> kept = List.copyOf(newest.values());
-    for (Point point : kept.subList(Math.max(0, kept.size() - wanted), kept.size())) {
-      stays(point, "the newest of its " + word);
-      if (!point.equals(points.getLast())) locked.add(point.gid());
-    }
-    return kept.size() >= wanted;
+  public static List<Point> locked(RetentionPolicy policy, List<Point> points) {
+    Retention retention = new Retention(policy, points, _ -> false);
+    Stream<Point> completed =
+        retention.periods.stream()
+            .flatMap(one -> one.last().stream())
+            .filter(point -> point.gid() != retention.newest.orElseThrow().gid());
+    return Stream.concat(retention.labelled.stream(), completed)
+        .distinct()
+        .sorted(Comparator.comparingLong(Point::gid))
+        .toList();
   }
 
   // ---- the parts of a calendar, in the policy's zone

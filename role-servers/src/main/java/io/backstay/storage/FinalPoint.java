@@ -111,7 +111,7 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
     int lost = 0;
     for (String archive : archives) {
       try {
-        Reply reply = parts.servers().call(archive, new Command.ListPoints(volume, gid, 0));
+        Reply reply = parts.servers().call(archive, Command.ListPoints.of(volume, gid));
         if (reply instanceof Reply.Points found
             && found.points().stream().filter(Point::clean).anyMatch(its -> its.gid() == gid))
           return true;

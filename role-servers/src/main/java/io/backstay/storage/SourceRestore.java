@@ -176,8 +176,8 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     Optional<Long> gid = work.gid().or(() -> restoring(volume).gid());
     var list =
         gid.isPresent()
-            ? new Command.ListPoints(volume, gid.get(), 0)
-            : new Command.ListPoints(volume, 0L, Command.ListPoints.POINTS_MAX);
+            ? Command.ListPoints.of(volume, gid.get())
+            : new Command.ListPoints(volume, 0, 1);
     Reply reply = parts.servers().call(work.archive(), list);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     if (!(reply instanceof Reply.Points found))

@@ -32,7 +32,7 @@ class DiffFilesTest {
     WrittenHistory history = new WrittenHistory(new Random(1), SECTORS, 1, 0);
     history.write(0, SECTORS, Kind.NORMAL);
     kept = WrittenHistory.store(store, history.cut());
-    files = DiffFiles.open(store.pin(List.of(kept)).orElseThrow(), List.of(kept), memory);
+    files = new DiffFiles(store.pin(List.of(kept)).orElseThrow(), List.of(kept), memory);
     assertThat(blocks()).isGreaterThan(2 * RUN);
   }
 

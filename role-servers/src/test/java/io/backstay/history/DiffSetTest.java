@@ -2,69 +2,113 @@ package io.backstay.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Slow;
+import io.backstay.chain.Diff;
+import io.backstay.chain.DiffChain;
+import io.backstay.chain.Snap;
+import io.backstay.points.TestDiffs;
+import io.backstay.twin.MemoryDisk;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-@Slow
+/** The list of diffs in segments gives the same answers as a plain list would (rule G1). */
 class DiffSetTest {
-  private final DiffSet set = new DiffSet();
+  private final MemoryDisk disk = new MemoryDisk();
+  private final SegmentFiles files =
+      new SegmentFiles(disk.directory("/diffs"), disk.directory("/index"), new ChainMemory());
+  private final DiffSet set = new DiffSet(files::of);
+  private final Map<String, KeptDiff> model = new TreeMap<>();
 
-  private static KeptDiff diff(long from, long to) {
-    var sidecar = SomeDiffs.sidecar(from, to);
-    return KeptDiff.of(sidecar, sidecar.diff(true));
+  private void add(KeptDiff diff) {
+    if (model.putIfAbsent(diff.diff().gids(), diff) == null) set.add(List.of(diff));
   }
 
-  private KeptDiff put(long from, long to) {
-    KeptDiff diff = diff(from, to);
-    set.put(DiffKey.of(diff), diff);
-    return diff;
+  private void remove(List<KeptDiff> diffs) {
+    diffs.forEach(diff -> model.remove(diff.diff().gids()));
+    set.change(diffs, List.of());
   }
 
-  /** Long and short ones that overlap or touch each other. */
-  @Test
-  void whatTouchesAStretchIsWhatAListWouldTell() {
-    for (int seed = 0; seed < 8; seed++) {
-      Random random = new Random(seed);
-      for (int i = 0; i < 200; i++) {
-        long from = random.nextInt(2000);
-        KeptDiff diff = put(from, from + 1 + random.nextInt(1 << random.nextInt(10)));
-        if (random.nextInt(3) == 0) set.remove(DiffKey.of(diff));
-      }
-      for (int i = 0; i < 200; i++) {
-        long from = random.nextInt(3000);
-        long to = from + random.nextInt(50);
-        List<KeptDiff> expected =
-            set.all().stream()
-                .filter(diff -> diff.begin().gid() <= to && diff.end().gid() >= from)
-                .toList();
-        assertThat(set.touching(1, from, to)).as("seed %d", seed).isEqualTo(expected);
+  /** Long rows of short diffs, with gaps, merged diffs and bridges that overlap them. */
+  private void changeAtRandom(Random random) {
+    long from = random.nextInt(400);
+    switch (random.nextInt(8)) {
+      case 0 -> add(TestDiffs.diff(from, from + 1 + random.nextInt(60), random.nextBoolean()));
+      case 1 -> add(TestDiffs.dirtyBridge(from, from + 1 + random.nextInt(9), random.nextInt(40)));
+      case 2 -> remove(List.copyOf(set.all().within(from, from + random.nextInt(5))));
+      default -> {
+        int step = random.nextInt(6) == 0 ? 3 : 1;
+        long end = from + random.nextInt(150);
+        for (long gid = from; gid < end; gid += step) add(TestDiffs.diff(gid, gid + step, false));
       }
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 4, 5, 6})
+  void selectionsAndChainsAreThoseOfAPlainList(int seed) {
+    Random random = new Random(seed);
+    for (int change = 0; change < 40; change++) {
+      changeAtRandom(random);
+      assertThat(Set.copyOf(set.all())).isEqualTo(Set.copyOf(model.values()));
+      long from = random.nextInt(400);
+      long to = from + random.nextInt(200);
+      assertSelects(
+          set.all().touching(from, to), it -> it.begin().gid() <= to && it.end().gid() >= from);
+      assertSelects(set.all().within(from, to), it -> it.fromGid() >= from && it.toGid() <= to);
+      Snap base = new Snap(from, from + (random.nextBoolean() ? 0 : random.nextInt(30)));
+      List<Diff> expected =
+          DiffChain.chainWithin(base, model.values().stream().map(KeptDiff::diff).toList(), to);
+      Diffs chain = set.all().chain(base, to);
+      assertThat(chain.stream().map(KeptDiff::diff).toList()).isEqualTo(expected);
+      assertThat(chain.reaches(base)).isEqualTo(DiffChain.apply(base, expected));
+    }
+  }
+
+  private void assertSelects(Diffs found, Predicate<KeptDiff> which) {
+    assertThat(found).hasSameSizeAs(Set.copyOf(found));
+    assertThat(Set.copyOf(found))
+        .isEqualTo(model.values().stream().filter(which).collect(Collectors.toSet()));
+  }
+
+  @Test
+  void aLongHistoryNeedsOneSegmentForEachThousandDiffs() {
+    for (long gid = 0; gid < 5000; gid++) add(TestDiffs.diff(gid, gid + 1, false));
+    assertThat(set.segments()).hasSize(6);
+    assertThat(set.segments().subList(0, 5)).allMatch(segment -> segment.file().isPresent());
+  }
+
+  @Test
+  void segmentsAreJoinedAgainAfterTheirDiffsWereMerged() {
+    for (long gid = 0; gid < 3000; gid++) add(TestDiffs.diff(gid, gid + 1, false));
+    for (long gid = 0; gid < 3000; gid += 50) {
+      List<KeptDiff> parts = List.copyOf(set.all().within(gid, gid + 50));
+      add(TestDiffs.diff(gid, gid + 50, false));
+      remove(parts);
+    }
+    assertThat(set.all()).hasSize(60);
+    assertThat(set.segments()).hasSizeLessThanOrEqualTo(2);
+  }
+
   @Test
   void anotherSessionTouchesNothing() {
-    put(5, 6);
-    assertThat(set.touching(0, 5, 6)).isEmpty();
+    add(TestDiffs.diff(5, 6, false));
+    assertThat(set.touching(1, 5, 6)).hasSize(1);
     assertThat(set.touching(2, 5, 6)).isEmpty();
   }
 
   @Test
-  void whatIsPutAgainIsThereAsItIsNow() {
-    KeptDiff kept = put(5, 6).with(false);
-    set.put(DiffKey.of(kept), kept);
-    assertThat(set.touching(1, 5, 6)).containsExactly(kept);
-    assertThat(set.find(DiffKey.of(kept))).contains(kept);
-  }
-
-  @Test
   void gidsAreFreeAgainWhenTheirDiffWasRemoved() {
-    KeptDiff kept = put(5, 6);
-    assertThat(set.hasGids(kept.diff().gids())).isTrue();
-    assertThat(set.remove(DiffKey.of(kept))).contains(kept);
-    assertThat(set.hasGids(kept.diff().gids())).isFalse();
-    assertThat(set.remove(DiffKey.of(kept))).isEmpty();
+    KeptDiff kept = TestDiffs.diff(5, 6, false);
+    add(kept);
+    assertThat(set.hasGids(kept.diff())).isTrue();
+    remove(List.of(kept));
+    assertThat(set.hasGids(kept.diff())).isFalse();
   }
 }

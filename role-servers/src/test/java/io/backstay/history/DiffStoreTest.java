@@ -16,7 +16,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -211,7 +210,7 @@ class DiffStoreTest extends DiffsOnDisk {
   void whatSomebodyKeepsWhileItIsMergedStays() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
     List<KeptDiff> parts = store.all();
-    assertThat(store.keep(Set.of(6L), true)).isTrue();
+    assertThat(store.keep(6, true)).isTrue();
     assertThatThrownBy(() -> merge(store, parts)).hasMessageContaining("now marked as kept");
     assertThat(gids(openAgain())).containsExactly("5-6", "6-7", "7-8");
   }
@@ -220,7 +219,7 @@ class DiffStoreTest extends DiffsOnDisk {
   void thatTheBeginOfAMergeIsKeptSinceStandsInItsName() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
     List<KeptDiff> parts = store.all();
-    assertThat(store.keep(Set.of(5L), true)).isTrue();
+    assertThat(store.keep(5, true)).isTrue();
     merge(store, parts);
     assertThat(openAgain().all().getFirst().diff().mergeable()).isFalse();
   }
@@ -228,12 +227,12 @@ class DiffStoreTest extends DiffsOnDisk {
   @Test
   void whatMergesMayForgetStandsInTheName() throws IOException {
     add(store, 5, 6);
-    assertThat(store.keep(Set.of(5L), true)).isTrue();
-    assertThat(store.keep(Set.of(6L), true)).isFalse();
+    assertThat(store.keep(5, true)).isTrue();
+    assertThat(store.keep(6, true)).isFalse();
     disk.powerLoss(new Random(1));
     store = open();
     assertThat(store.all().getFirst().diff().mergeable()).isFalse();
-    assertThat(store.keep(Set.of(5L), false)).isTrue();
+    assertThat(store.keep(5, false)).isTrue();
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
   }
 
@@ -242,7 +241,7 @@ class DiffStoreTest extends DiffsOnDisk {
     KeptDiff kept = add(store, 5, 6);
     DiffStore.Pin first = store.pin(List.of(kept)).orElseThrow();
     DiffStore.Pin second = store.pin(List.of(kept)).orElseThrow();
-    store.keep(Set.of(5L), true);
+    store.keep(5, true);
     store.forgetUpTo(6, "image |6|");
     assertThat(store.all()).isEmpty();
     assertThat(store.pin(List.of(kept))).isEmpty();

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
+import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rule X8: many diffs as one sorted list, with the newest data for each sector. */
 class ExtentIndexTest {
+  private static final long IDENTITY = 7;
   private static final int SECTORS = 20_000;
   private final MemoryDisk disk = new MemoryDisk();
   private final Directory directory = disk.directory("/diffs");
@@ -28,8 +29,7 @@ class ExtentIndexTest {
   }
 
   private static ExtentStream stream(List<Extent> extents) {
-    Iterator<Extent> next = extents.iterator();
-    return () -> next.hasNext() ? Optional.of(next.next()) : Optional.empty();
+    return ExtentStream.of(extents);
   }
 
   private static List<Extent> all(ExtentStream stream) throws IOException {
@@ -39,7 +39,9 @@ class ExtentIndexTest {
   }
 
   private ExtentIndex index(ExtentStream stream) throws IOException {
-    return ExtentIndex.write(directory, "index.tmp", new ChainMemory(), stream);
+    directory.delete("index.tmp");
+    ExtentIndex.write(directory, "index.tmp", IDENTITY, stream);
+    return ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainMemory());
   }
 
   /** The owner and content of each sector: the simplest possible merge. */
@@ -136,12 +138,10 @@ class ExtentIndexTest {
 
   @Test
   void anIndexOfMorePagesThanFencesFindsEverything() throws IOException {
-    int count = 100_000;
+    int count = 400_000;
     List<Extent> many = new ArrayList<>();
     for (int i = 0; i < count; i++) many.add(data(2L * i, 1, i % 5, 1, 0));
-    try (ExtentIndex index =
-        ExtentIndex.write(directory, "index.tmp", new ChainMemory(), stream(many), 16)) {
-      assertThat(index.size()).isEqualTo(count);
+    try (ExtentIndex index = index(stream(many))) {
       Random random = new Random(1);
       for (int i = 0; i < 2000; i++) {
         long at = 2L * random.nextInt(count);
@@ -163,8 +163,17 @@ class ExtentIndexTest {
   }
 
   @Test
-  void theFileIsGoneWhenTheIndexIsClosed() throws IOException {
-    index(stream(List.of(data(1, 1, 0, 1, 0)))).close();
-    assertThat(directory.list()).isEmpty();
+  void aTruncatedIndexAndThatOfOtherDiffsAreRefused() throws IOException {
+    List<Extent> twoPages = new ArrayList<>();
+    for (int i = 0; i < 2 * ExtentIndex.EXTENTS_IN_PAGE; i++)
+      twoPages.add(data(2L * i, 1, 0, 1, 0));
+    index(stream(twoPages)).close();
+    assertThatThrownBy(() -> ExtentIndex.open(directory, "index.tmp", 8, new ChainMemory()))
+        .isInstanceOf(ExtentIndex.Unreadable.class);
+    try (AppendFile file = directory.append("index.tmp")) {
+      file.truncate(2L * ExtentIndex.PAGE_BYTES);
+    }
+    assertThatThrownBy(() -> ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainMemory()))
+        .hasMessageContaining("truncated");
   }
 }

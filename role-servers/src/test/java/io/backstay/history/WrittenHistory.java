@@ -123,8 +123,30 @@ public final class WrittenHistory {
 
   /** Makes a cut. Returns the diff with all writes since the last one. */
   public Sent cut(boolean explicit, Optional<String> label) throws IOException {
+    return cut(1, 1, explicit, label);
+  }
+
+  /** Makes many cuts. Returns their merged diff, which lists some of them. */
+  public Sent mergedCuts(int count, int listed) throws IOException {
+    return cut(count, listed, false, Optional.empty());
+  }
+
+  private Sent cut(int count, int listed, boolean explicit, Optional<String> label)
+      throws IOException {
     Cut begin = last;
-    last = remember(begin.gid() + 1, explicit, label);
+    last = remember(begin.gid() + count, explicit, label);
+    List<Cut> between = new ArrayList<>();
+    for (long gid = last.gid() - listed + 1; gid < last.gid(); gid++)
+      between.add(
+          new Cut(
+              session.number(),
+              lsid,
+              gid,
+              BEGIN.plusSeconds(5 * gid),
+              Optional.empty(),
+              false,
+              Optional.empty()));
+    between.add(last);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     // Uses the slow compressions only sometimes.
     Compression.Type[] types =
@@ -142,7 +164,7 @@ public final class WrittenHistory {
       writeChanges(writer);
       writer.finish();
       Arrays.fill(changed, null);
-      return new Sent(sidecar(begin, writer), bytes.toByteArray());
+      return new Sent(sidecar(begin, between, writer), bytes.toByteArray());
     }
   }
 
@@ -158,14 +180,14 @@ public final class WrittenHistory {
     }
   }
 
-  private DiffSidecar sidecar(Cut begin, SortedDiffWriter writer) {
+  private DiffSidecar sidecar(Cut begin, List<Cut> listed, SortedDiffWriter writer) {
     return new DiffSidecar(
         "vol0",
         session,
         Snap.clean(begin.gid()),
         Snap.clean(last.gid()),
         begin,
-        List.of(last),
+        listed,
         false,
         now.length,
         1,

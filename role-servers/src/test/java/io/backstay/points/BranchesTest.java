@@ -3,6 +3,7 @@ package io.backstay.points;
 import static io.backstay.points.TestDiffs.diff;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.images.Generations;
 import io.backstay.images.Image;
@@ -11,6 +12,7 @@ import io.backstay.model.Point;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -35,10 +37,10 @@ class BranchesTest {
     return new Image(1, "run", point, new Generations(TestDiffs.SESSION, first, first));
   }
 
-  private static List<Long> gids(List<List<KeptDiff>> branches) {
+  private static List<Long> gids(List<Diffs> branches) {
     return branches.stream()
-        .flatMap(branch -> ImageChain.of(image(), branch).points().stream())
-        .map(Point::gid)
+        .flatMap(branch -> ImageChain.of(image(), branch).ranges().stream())
+        .flatMap(range -> IntStream.range(0, range.size()).mapToObj(range::gid))
         .distinct()
         .sorted()
         .toList();
@@ -53,7 +55,7 @@ class BranchesTest {
       all.add(diff(3 * at + 1, 3 * at + 3, false));
       all.add(diff(3 * at, 3 * at + 3, true));
     }
-    List<List<KeptDiff>> branches = Branches.of(image(), all);
+    List<Diffs> branches = Branches.of(image(), Diffs.of(all));
     assertThat(branches).hasSize(BRIDGES + 1);
     assertThat(gids(branches)).hasSize(2 * BRIDGES + 1);
   }
@@ -62,7 +64,7 @@ class BranchesTest {
   void whatComesBehindAGapIsReachedByTheBridgeOnly() {
     List<KeptDiff> all =
         List.of(diff(0, 1, false), diff(1, 5, true), diff(4, 5, false), diff(5, 6, false));
-    assertThat(gids(Branches.of(image(), all))).containsExactly(0L, 1L, 5L, 6L);
-    assertThat(gids(Branches.of(image(), all.subList(1, 4)))).containsExactly(0L);
+    assertThat(gids(Branches.of(image(), Diffs.of(all)))).containsExactly(0L, 1L, 5L, 6L);
+    assertThat(gids(Branches.of(image(), Diffs.of(all.subList(1, 4))))).containsExactly(0L);
   }
 }

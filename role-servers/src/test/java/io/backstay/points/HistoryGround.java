@@ -4,14 +4,9 @@ import io.backstay.archive.ArchiveOperations;
 import io.backstay.history.WrittenHistory;
 import io.backstay.images.ArchiveVolume;
 import io.backstay.images.Generations;
-import io.backstay.images.Image;
-import io.backstay.images.ImageFiles;
-import io.backstay.images.PartialImage;
 import io.backstay.images.PointImage;
-import io.backstay.intake.ImageSink;
 import io.backstay.intake.Intakes;
 import io.backstay.model.Bytes;
-import io.backstay.model.Cut;
 import io.backstay.model.Grant;
 import io.backstay.model.LogPlan;
 import io.backstay.model.OperationReport;
@@ -19,24 +14,24 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RequestingRun;
+import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.repair.MetadataRebuild;
 import io.backstay.retention.DeletedVolumes;
-import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
-import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import io.backstay.server.DestroyCheck;
 import io.backstay.server.PathUses;
 import io.backstay.server.RoleParts;
 import io.backstay.server.ServerConfig;
 import io.backstay.target.Targets;
-import io.backstay.transfer.LiveSource;
 import io.backstay.transfer.Range;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.ProcessDiedError;
 import io.backstay.volume.Ledger;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.volume.Operations;
@@ -49,10 +44,13 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 
 /**
  * An archive of one logged volume on an in-memory disk, without a network. Tests add images and
@@ -70,6 +68,30 @@ final class HistoryGround {
   private RoleParts parts;
   private int nonces;
   private volatile boolean dead;
+
+  private final Time time;
+
+  HistoryGround() {
+    this.time = Time.system();
+  }
+
+  /**
+   * @param clock the wall clock; the monotonic one advances with it
+   */
+  HistoryGround(Supplier<Instant> clock) {
+    this.time =
+        new OtherTime(Time.system()) {
+          @Override
+          public Instant now() {
+            return clock.get();
+          }
+
+          @Override
+          public long nanos() {
+            return super.nanos() + TimeUnit.MILLISECONDS.toNanos(clock.get().toEpochMilli());
+          }
+        };
+  }
 
   void start() throws IOException {
     open();
@@ -89,7 +111,7 @@ final class HistoryGround {
             "test",
             disk.directory("/state"),
             disk.devices(),
-            Time.system(),
+            time,
             (server, at) -> {
               throw new IOException("nobody is dialled");
             },
@@ -106,7 +128,7 @@ final class HistoryGround {
                     Optional.empty(),
                     target,
                     Optional.empty(),
-                    Time.system().now().plus(Duration.ofHours(1)),
+                    time.now().plus(Duration.ofHours(1)),
                     "nonce-" + nonces++),
             new PathUses(
                 disk.directory("/machine"),
@@ -181,6 +203,8 @@ final class HistoryGround {
   private void stopDead() {
     try {
       stop();
+    } catch (ProcessDiedError expected) {
+      // It cannot write its last notes.
     } catch (InterruptedException e) {
       throw new IllegalStateException(e);
     }
@@ -244,70 +268,16 @@ final class HistoryGround {
       long gid = begin + random.nextLong(end - begin + 1);
       System.arraycopy(history.at(gid), at, content, at, 512);
     }
-    Message.LogOrigin origin = new Message.LogOrigin(history.session(), history.cut(begin));
-    long serial = store.get(VOLUME).nextSerial();
-    PartialImage partial =
-        PartialImage.begin(
-            serial,
-            new Message.OpenImage(
-                "backup-" + serial,
-                VOLUME,
-                1,
-                content.length,
-                ChangeStamp.UNKNOWN,
-                Optional.of(origin)),
-            parts.time().now());
-    ImageFiles.create(store.directory(VOLUME), serial, content.length).close();
-    store.update(VOLUME, before -> before.expecting(history.session()).begin(partial));
-    long stored = write(content, partial);
-    commit(history, serial, begin, end, content.length, stored);
-  }
-
-  private long write(byte[] content, PartialImage partial) throws IOException {
-    try (ImageFiles files =
-            ImageFiles.open(store.directory(VOLUME), partial.serial(), content.length);
-        BlockDevice device = disk.devices().create("/source-" + partial.serial(), content.length)) {
-      ByteBuffer bytes = BufferPool.aligned(content.length);
-      device.write(0, bytes.put(content).flip());
-      LiveSource source = new LiveSource(device, content.length);
-      ImageSink sink = new ImageSink(store.directory(VOLUME), files, partial, (upTo, stored) -> {});
-      for (long at = 0; at < content.length; at += MIB) {
-        switch (source.read(at, parts.pool().take())) {
-          case Range.Chunk(Message.ImageChunk chunk, var payload) -> {
-            sink.write(chunk, payload.checksums(), payload.bytes());
-            payload.close();
-          }
-          case Range.Zeroes zeroes -> sink.zero(zeroes.offset(), zeroes.lengthBytes());
-          case Range.Kept kept -> throw new IllegalStateException();
-        }
-      }
-      sink.makeDurable(content.length);
-      return sink.storedBytes();
+    try {
+      TestImages.add(
+          store,
+          VOLUME,
+          new Generations(history.session(), history.cut(begin), history.cut(end)),
+          content.length,
+          at -> Arrays.copyOfRange(content, (int) at, (int) Math.min(at + MIB, content.length)));
     } catch (InterruptedException e) {
       throw new IllegalStateException(e);
     }
-  }
-
-  private void commit(
-      WrittenHistory history, long serial, long begin, long end, long bytes, long stored)
-      throws IOException {
-    Cut last = history.cut(end);
-    store.update(
-        VOLUME,
-        before ->
-            before.commit(
-                new Image(
-                    serial,
-                    "backup-" + serial,
-                    new Point(
-                        end,
-                        last.time(),
-                        Optional.empty(),
-                        begin == end,
-                        bytes,
-                        stored,
-                        Point.Proof.FROZEN),
-                    new Generations(history.session(), history.cut(begin), last))));
   }
 
   /** Offers and sends a diff, as a proxy does. */
@@ -375,6 +345,10 @@ final class HistoryGround {
     return new Work.Merge(from, to, Optional.of(signed()));
   }
 
+  static Work setRetention(RetentionPolicy policy) {
+    return new Work.SetRetention(Optional.of(policy), Optional.of(signed()));
+  }
+
   static Work clear() {
     return new Work.ClearVolume(Optional.of(signed()), false);
   }
@@ -422,5 +396,6 @@ final class HistoryGround {
 
   void stop() throws InterruptedException {
     operations.stop();
+    histories.stop();
   }
 }

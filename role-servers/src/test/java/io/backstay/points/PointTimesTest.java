@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** The certain times after the clock of a storage was changed, rule M4. */
@@ -40,8 +41,38 @@ class PointTimesTest {
     }
   }
 
+  /** The result must not depend on how the points are divided into blocks. */
+  private List<Point> judged() {
+    List<Point> oneByOne = judged(1);
+    for (int blockSize : new int[] {2, 5, 1000}) assertThat(judged(blockSize)).isEqualTo(oneByOne);
+    return oneByOne;
+  }
+
+  private List<Point> judged(int blockSize) {
+    List<PointTimes.Block> blocks = new ArrayList<>();
+    for (int from = 0, to = 1; to <= points.size(); to++) {
+      boolean continues =
+          to < points.size()
+              && to - from < blockSize
+              && clock(to).equals(clock(from))
+              && !points.get(to).time().isBefore(points.get(to - 1).time());
+      if (continues) continue;
+      List<Point> some = points.subList(from, to);
+      blocks.add(
+          new PointTimes.Block(
+              clock(from), some.getFirst().time(), some.getLast().time(), () -> some));
+      from = to;
+    }
+    PointTimes times = new PointTimes(blocks);
+    return IntStream.range(0, blocks.size()).mapToObj(times::judged).flatMap(List::stream).toList();
+  }
+
+  private Duration clock(int index) {
+    return clocks.getOrDefault(points.get(index).gid(), Duration.ZERO);
+  }
+
   private Optional<Doubt> doubt(int minute) {
-    return PointTimes.judged(points, clocks).get(minute / 10).doubt();
+    return judged().get(minute / 10).doubt();
   }
 
   private static Optional<Doubt> between(int minute, int toMinute) {
@@ -49,15 +80,13 @@ class PointTimesTest {
   }
 
   private boolean isSure(int point, int minute) {
-    return PointTimes.judged(points, clocks)
-        .get(point / 10)
-        .isSurelyAt(TEN.plusSeconds(60L * minute));
+    return judged().get(point / 10).isSurelyAt(TEN.plusSeconds(60L * minute));
   }
 
   @Test
   void aClockThatNobodySetIsRight() {
     pass(0, 100, 0);
-    assertThat(PointTimes.judged(points, clocks)).isSameAs(points);
+    assertThat(judged()).isEqualTo(points);
   }
 
   @Test

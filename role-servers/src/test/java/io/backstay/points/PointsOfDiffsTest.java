@@ -24,7 +24,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -277,7 +276,7 @@ class PointsOfDiffsTest {
   void aReaderBetweenMergedDiffsReadsOn() throws Exception {
     takeDirtyImage();
     try (PointImage reading = ground.points.open(VOLUME, 5)) {
-      for (long gid = 1; gid < 8; gid++) ground.histories.of(VOLUME).keep(Set.of(gid), false);
+      for (long gid = 1; gid < 8; gid++) ground.histories.of(VOLUME).keep(gid, false);
       assertThat(ground.run("r1/merge", merge(1, 8)).state()).isEqualTo(State.DONE);
       assertThat(ground.gids()).containsExactly(8L);
       assertThat(ground.read(reading)).isEqualTo(history.at(5));

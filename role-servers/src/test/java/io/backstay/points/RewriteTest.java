@@ -5,14 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.chain.Diff;
 import io.backstay.chain.Snap;
 import io.backstay.diff.SortedDiffWriter;
+import io.backstay.history.Diffs;
 import io.backstay.history.KeptDiff;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.wlog.LogLayout;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -28,7 +29,7 @@ class RewriteTest {
   }
 
   /** Ten of them, which together have as much log as the volume has data. */
-  private static List<KeptDiff> diffs(Duration every, int percentOfLog) {
+  private static Diffs diffs(Duration every, int percentOfLog) {
     return IntStream.range(0, 10)
         .mapToObj(gid ->
             new KeptDiff(
@@ -43,8 +44,9 @@ class RewriteTest {
                 false,
                 USED_BYTES,
                 LOG_BYTES * percentOfLog / 100,
+                0,
                 Point.Proof.FROZEN))
-        .toList();
+        .collect(Collectors.collectingAndThen(Collectors.toList(), Diffs::of));
   }
 
   @Test
@@ -63,7 +65,7 @@ class RewriteTest {
   }
 
   /** Of a plain volume: a small one, then one with these bytes in so many packs. */
-  private static List<KeptDiff> hashBackups(Duration every, long fileBytes, int packs) {
+  private static Diffs hashBackups(Duration every, long fileBytes, int packs) {
     return IntStream.range(0, 2)
         .mapToObj(gid ->
             new KeptDiff(
@@ -78,8 +80,9 @@ class RewriteTest {
                 false,
                 USED_BYTES,
                 gid == 0 ? 100 : fileBytes,
+                0,
                 Point.Proof.FROZEN))
-        .toList();
+        .collect(Collectors.collectingAndThen(Collectors.toList(), Diffs::of));
   }
 
   @Test

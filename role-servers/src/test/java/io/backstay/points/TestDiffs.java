@@ -23,17 +23,27 @@ public final class TestDiffs {
 
   /** Has one byte for each gid. */
   public static KeptDiff diff(long from, long to, boolean compared) {
+    return diff(from, Snap.clean(to), compared);
+  }
+
+  /** A hash backup that was made while the volume was written during some cuts. */
+  public static KeptDiff dirtyBridge(long from, long to, int cuts) {
+    return diff(from, new Snap(to, to + cuts), true);
+  }
+
+  private static KeptDiff diff(long from, Snap to, boolean compared) {
     return new KeptDiff(
-        new Diff(Snap.clean(from), Snap.clean(to), true, compared, cut(to).time()),
+        new Diff(Snap.clean(from), to, true, compared, cut(to.end()).time()),
         SESSION,
         cut(from),
-        cut(to),
+        cut(to.end()),
         1,
         1,
         Optional.empty(),
         false,
         1 << 20,
-        to - from,
+        to.end() - from,
+        0,
         Point.Proof.FROZEN);
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.model.Bytes;
 import io.backstay.model.Point;
 import io.backstay.model.Point.Proof;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
@@ -29,34 +28,37 @@ class MachineMomentsTest {
       new Signed(Bytes.of(new byte[1]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
 
   /** Points at these minutes after eight. */
-  private static List<RemovalDecision> decide(int... minutes) {
-    List<Point> points =
-        IntStream.of(minutes)
-            .mapToObj(minute ->
-                new Point(
-                    minute,
-                    Instant.parse("2026-11-21T08:00:00Z").plusSeconds(60L * minute),
-                    Optional.empty(),
-                    true,
-                    1 << 20,
-                    0,
-                    Proof.CRASH_CONSISTENT))
-            .toList();
-    return Retention.decide(HOURLY, points, _ -> false);
+  private static List<Point> points(int... minutes) {
+    return IntStream.of(minutes)
+        .mapToObj(minute ->
+            new Point(
+                minute,
+                Instant.parse("2026-11-21T08:00:00Z").plusSeconds(60L * minute),
+                Optional.empty(),
+                true,
+                1 << 20,
+                0,
+                Proof.CRASH_CONSISTENT))
+        .toList();
   }
 
-  private static List<Long> staying(List<RemovalDecision> fates) {
-    return fates.stream().filter(RemovalDecision::stays).map(RemovalDecision::gid).toList();
+  private static List<Long> staying(List<Point> points, List<Point> ofOtherDisk) {
+    Retention retention = new Retention(HOURLY, points, _ -> false);
+    var together =
+        MachineMoments.keeping("other", Retention.decide(HOURLY, ofOtherDisk, _ -> false));
+    return points.stream()
+        .filter(point -> retention.decide(point).stays() || together.apply(point).isPresent())
+        .map(Point::gid)
+        .toList();
   }
 
   @Test
   void aMomentStaysWhileOneDiskKeepsIt() {
-    List<RemovalDecision> first = decide(0, 10, 20, 30);
-    List<RemovalDecision> second = decide(0, 10, 20); // its newest backup failed
-    assertThat(staying(first)).containsExactly(0L, 30L);
-    assertThat(staying(MachineMoments.keeping(first, "web-vdb", second)))
-        .containsExactly(0L, 20L, 30L);
-    assertThat(staying(MachineMoments.keeping(second, "web-vda", first))).containsExactly(0L, 20L);
+    List<Point> first = points(0, 10, 20, 30);
+    List<Point> second = points(0, 10, 20); // its newest backup failed
+    assertThat(staying(first, List.of())).containsExactly(0L, 30L);
+    assertThat(staying(first, second)).containsExactly(0L, 20L, 30L);
+    assertThat(staying(second, first)).containsExactly(0L, 20L);
   }
 
   private static ArchiveVolume volume(String name, String identity) {

@@ -11,6 +11,7 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongPredicate;
 import org.junit.jupiter.api.Test;
 
 /** The points that stay (rule T4), and those that stay with any policy (rule T2). */
@@ -42,8 +43,13 @@ class RetentionTest {
     return new RetentionPolicy(last, Duration.ZERO, hourly, daily, 0, 0, yearly, BERLIN);
   }
 
+  private static List<RemovalDecision> decide(
+      RetentionPolicy policy, List<Point> points, LongPredicate held) {
+    return points.stream().map(new Retention(policy, points, held)::decide).toList();
+  }
+
   private static List<Long> kept(RetentionPolicy policy, List<Point> points) {
-    return Retention.decide(policy, points, _ -> false).stream()
+    return decide(policy, points, _ -> false).stream()
         .filter(RemovalDecision::stays)
         .map(RemovalDecision::gid)
         .toList();
@@ -71,7 +77,7 @@ class RetentionTest {
     List<Point> points = new ArrayList<>();
     for (int i = 0; i < 8; i++)
       points.add(point(i, before.plus(Duration.ofMinutes(20L * i)), Optional.empty()));
-    List<RemovalDecision> fates = Retention.decide(policy(0, 9, 0, 0), points, _ -> false);
+    List<RemovalDecision> fates = decide(policy(0, 9, 0, 0), points, _ -> false);
     assertThat(fates)
         .filteredOn(fate -> fate.reasons().contains("the newest of its hour"))
         .extracting(RemovalDecision::gid)
@@ -89,7 +95,7 @@ class RetentionTest {
   void labelledAndHeldPointsStay() {
     List<Point> points = new ArrayList<>(every(Duration.ofDays(1), 30));
     points.set(3, point(3, points.get(3).time(), Optional.of("before-upgrade")));
-    List<RemovalDecision> fates = Retention.decide(policy(1, 0, 0, 0), points, gid -> gid == 5);
+    List<RemovalDecision> fates = decide(policy(1, 0, 0, 0), points, gid -> gid == 5);
     assertThat(fates.get(3).reasons()).containsExactly("snapshot 'before-upgrade'");
     assertThat(fates.get(5).reasons()).containsExactly("held");
     assertThat(fates.get(4).stays()).isFalse();
@@ -101,11 +107,12 @@ class RetentionTest {
     List<Point> points = new ArrayList<>(every(Duration.ofHours(12), 8));
     points.set(1, point(1, points.get(1).time(), Optional.of("before-upgrade")));
     List<Long> daily =
-        Retention.decide(policy(0, 0, 3, 0), points, _ -> false).stream()
+        decide(policy(0, 0, 3, 0), points, _ -> false).stream()
             .filter(fate -> fate.reasons().contains("the newest of its day"))
             .map(RemovalDecision::gid)
             .toList();
     assertThat(Retention.locked(policy(0, 0, 3, 0), points))
+        .extracting(Point::gid)
         .containsExactlyInAnyOrder(1L, daily.get(0), daily.get(1));
   }
 

@@ -2,6 +2,7 @@ package io.backstay.chain;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,6 +19,16 @@ import java.util.Optional;
  * collection does not matter, except for a chain, which is a list.
  */
 public final class DiffChain {
+  /**
+   * Sorts the diffs that can be applied: the furthest end first, then the shortest and cleanest.
+   */
+  public static final Comparator<Diff> PROGRESS =
+      Comparator.<Diff>comparingLong(diff -> diff.to().begin())
+          .reversed()
+          .thenComparing(Comparator.<Diff>comparingLong(diff -> diff.from().begin()).reversed())
+          .thenComparingLong(diff -> diff.to().end())
+          .thenComparingLong(diff -> diff.from().end());
+
   private DiffChain() {}
 
   /** The relation between a diff and a snapshot. */

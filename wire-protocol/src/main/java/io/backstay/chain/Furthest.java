@@ -13,16 +13,8 @@ import java.util.function.Predicate;
  * call to call, so a chain of n diffs takes n log n steps.
  */
 final class Furthest {
-  /** Sorted by the furthest end, then by the shortest and the cleanest diff. */
-  private static final Comparator<Diff> PROGRESS =
-      Comparator.<Diff>comparingLong(diff -> diff.to().begin())
-          .reversed()
-          .thenComparing(Comparator.<Diff>comparingLong(diff -> diff.from().begin()).reversed())
-          .thenComparingLong(diff -> diff.to().end())
-          .thenComparingLong(diff -> diff.from().end());
-
   private final Iterator<Diff> byBegin;
-  private final PriorityQueue<Diff> begun = new PriorityQueue<>(PROGRESS);
+  private final PriorityQueue<Diff> begun = new PriorityQueue<>(DiffChain.PROGRESS);
   private Diff next;
 
   private Furthest(List<Diff> byBegin) {

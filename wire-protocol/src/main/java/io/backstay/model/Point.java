@@ -146,6 +146,22 @@ public record Point(
         Optional.of(end));
   }
 
+  /** The same point, with other evidence about its time. */
+  public Point with(Optional<Instant> newQuietUntil, Optional<Doubt> newDoubt) {
+    return new Point(
+        gid,
+        time,
+        label,
+        clean,
+        sizeBytes,
+        storedBytes,
+        proof,
+        explicit,
+        newQuietUntil,
+        newDoubt,
+        lockedUntil);
+  }
+
   /** Before this time, the volume was different. */
   public Instant earliest() {
     return doubt.map(Doubt::earliest).orElse(time);

@@ -45,16 +45,18 @@ import java.util.zip.CRC32C;
  * @param from state at which the diff begins; for a diff from a log, it is clean and has the gid of
  *     {@code begin}
  * @param begin the cut at which it begins
- * @param cuts all cuts after {@code begin} up to the end of the diff, in order; a merge joins the
- *     lists
+ * @param cuts the cuts after {@code begin} up to the end of the diff, in order; a merged diff lists
+ *     only some of them
  * @param volumeBytes size of the volume at the diff's end (rule L9)
  * @param recordVersion version of the protection record when it was received (rule M3)
  * @param archives the archives for which it was made, according to that record
  * @param fileBytes size of the wdiff
- * @param packs first address of each pack of the wdiff, in sectors: 8 bytes each
- * @param checksums CRC32C of each 64 KiB of the wdiff: 4 bytes each
+ * @param packs first address of each pack of the wdiff, in sectors: 8 bytes each; none if there is
+ *     a table
+ * @param checksums CRC32C of each 64 KiB of the wdiff, or of its table if it has one: 4 bytes each
  * @param operation present for a compared diff: the operation that made it (rule K3)
  * @param proof evidence that nobody wrote to the source while it was read (rule L10)
+ * @param table present for a wdiff whose checksums are too many for a sidecar
  */
 public record DiffSidecar(
     String volume,
@@ -71,13 +73,28 @@ public record DiffSidecar(
     Bytes packs,
     Bytes checksums,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> operation,
-    Point.Proof proof) {
+    Point.Proof proof,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Table> table) {
   public static final String SUFFIX = ".side";
   private static final int HEADER_BYTES = 20;
   private static final int BODY_BYTES_MAX = 16 << 20;
   private static final long MAGIC = 0x45444953_54534b42L;
   private static final int VERSION = 1;
   private static final Pattern NAME = Pattern.compile("(\\d{1,9})-(\\d+(?:-\\d+){1,3})\\.side");
+
+  /**
+   * The CRC32C of each 64 KiB of a wdiff, 4 bytes each. They follow the wdiff's end pack and some
+   * zeroes, where walb-tools does not read.
+   *
+   * @param at position of the table in the wdiff, a multiple of 64 KiB
+   * @param packs number of packs in the wdiff
+   */
+  public record Table(long at, int packs) {
+    public Table {
+      if (at <= 0 || at % Payload.CHECKSUM_BLOCK != 0 || packs < 0)
+        throw new IllegalArgumentException("a table at byte %d for %d packs".formatted(at, packs));
+    }
+  }
 
   /** For a diff that was made from a log. */
   public DiffSidecar(
@@ -109,7 +126,8 @@ public record DiffSidecar(
         packs,
         checksums,
         Optional.empty(),
-        Point.Proof.FROZEN);
+        Point.Proof.FROZEN,
+        Optional.empty());
   }
 
   public DiffSidecar {
@@ -121,7 +139,11 @@ public record DiffSidecar(
     archives = List.copyOf(archives);
     if (cuts.isEmpty())
       throw new IllegalArgumentException("a diff of %s without end".formatted(volume));
-    if (fileBytes < 0 || checksums.size() != Integer.BYTES * blocks(fileBytes))
+    long tableAt = table.map(Table::at).orElse(0L);
+    if (table.isPresent() && fileBytes != tableAt + Integer.BYTES * blocks(tableAt))
+      throw new IllegalArgumentException(
+          "%s in a wdiff of %d bytes".formatted(table.get(), fileBytes));
+    if (fileBytes < 0 || checksums.size() != Integer.BYTES * blocks(fileBytes - tableAt))
       throw new IllegalArgumentException(
           "%d bytes of checksums for a wdiff of %d".formatted(checksums.size(), fileBytes));
     requireOrder(begin, cuts);
@@ -143,7 +165,30 @@ public record DiffSidecar(
     return (fileBytes + Payload.CHECKSUM_BLOCK - 1) / Payload.CHECKSUM_BLOCK;
   }
 
-  /** The same wdiff, but beginning at one of its cuts, which is not the last one. */
+  /**
+   * Whether the diff begins at this cut, ends at it or passes through it.
+   *
+   * <p>A merged diff lists only some of its cuts. A cut that it does not list counts as its own if
+   * it fits between the listed ones in the log and in time. A storage that was rolled back makes
+   * the same gids again at a later time, so its cuts do not fit.
+   */
+  public boolean has(Cut cut) {
+    Cut before = begin;
+    for (Cut next : cuts) {
+      if (before.gid() >= cut.gid()) break;
+      if (next.gid() > cut.gid()) return !compared && precedes(before, cut) && precedes(cut, next);
+      before = next;
+    }
+    return before.gid() == cut.gid() && cut.hasMark(before.mark());
+  }
+
+  private static boolean precedes(Cut earlier, Cut later) {
+    return earlier.session() == later.session()
+        && earlier.lsid() <= later.lsid()
+        && !earlier.steady().isAfter(later.steady());
+  }
+
+  /** The same wdiff, but beginning at a cut that it {@link #has}, and that is not the last one. */
   public DiffSidecar behind(Cut cut) {
     return new DiffSidecar(
         volume,
@@ -151,7 +196,7 @@ public record DiffSidecar(
         Snap.clean(cut.gid()),
         to,
         cut,
-        cuts.subList(cuts.indexOf(cut) + 1, cuts.size()),
+        cuts.stream().filter(later -> later.gid() > cut.gid()).toList(),
         compared,
         volumeBytes,
         recordVersion,
@@ -160,7 +205,8 @@ public record DiffSidecar(
         packs,
         checksums,
         operation,
-        proof);
+        proof,
+        table);
   }
 
   /** The cut at which it ends. */
@@ -196,9 +242,18 @@ public record DiffSidecar(
     return name.matches() ? Optional.of(name.group(2)) : Optional.empty();
   }
 
-  /** CRC32C of block i of the wdiff. */
+  /** CRC32C of block i of the wdiff, counted from {@link #tableAt}. */
   public int checksum(int block) {
     return checksums.view().order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES * block);
+  }
+
+  /** The position from which {@link #checksums} cover the wdiff. */
+  public long tableAt() {
+    return table.map(Table::at).orElse(0L);
+  }
+
+  public int packCount() {
+    return table.map(Table::packs).orElse(packs.size() / Long.BYTES);
   }
 
   public byte[] encode() {

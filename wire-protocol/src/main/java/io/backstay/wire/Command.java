@@ -6,6 +6,7 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
@@ -386,30 +387,91 @@ public sealed interface Command {
    * Restorable points, oldest first. Answered by {@link Reply.Points}.
    *
    * @param fromGid points before it are left out; 0 for all
+   * @param toGid points after it are left out
    * @param newest at most this many of the newest points; 0 for the oldest ones, as many as fit
    *     into an answer
+   * @param only other points are left out
+   * @param label points without this label are left out
+   * @param around instead of all that: the few points that decide which one the volume had at this
+   *     time (rule M4)
    */
-  record ListPoints(String volume, Long fromGid, Integer newest) implements BetweenServers {
+  record ListPoints(
+      String volume,
+      Long fromGid,
+      Long toGid,
+      Integer newest,
+      Only only,
+      Optional<String> label,
+      Optional<Instant> around)
+      implements BetweenServers {
     /** Maximum number in one answer. */
     public static final int POINTS_MAX = 2000;
+
+    public enum Only {
+      ANY,
+      /** Points that somebody asked for. */
+      EXPLICIT,
+      LABELLED
+    }
 
     public ListPoints(String volume) {
       this(volume, 0L, 0);
     }
 
-    public ListPoints {
-      fromGid = Objects.requireNonNullElse(fromGid, 0L);
-      newest = Objects.requireNonNullElse(newest, 0);
+    public ListPoints(String volume, long fromGid, int newest) {
+      this(volume, fromGid, null, newest, Only.ANY, Optional.empty(), Optional.empty());
     }
 
-    /** The command for the points after this answer; empty if there are none. */
+    public ListPoints {
+      fromGid = Objects.requireNonNullElse(fromGid, 0L);
+      toGid = Objects.requireNonNullElse(toGid, Long.MAX_VALUE);
+      newest = Objects.requireNonNullElse(newest, 0);
+      only = Objects.requireNonNullElse(only, Only.ANY);
+    }
+
+    /** The point with this gid, if there is one. */
+    public static ListPoints of(String volume, long gid) {
+      return new ListPoints(volume, gid, 0).upTo(gid);
+    }
+
+    public static ListPoints around(String volume, Instant time) {
+      return new ListPoints(volume, 0L, null, 0, Only.ANY, Optional.empty(), Optional.of(time));
+    }
+
+    public ListPoints upTo(long gid) {
+      return new ListPoints(volume, fromGid, gid, newest, only, label, around);
+    }
+
+    public ListPoints only(Only which) {
+      return new ListPoints(volume, fromGid, toGid, newest, which, label, around);
+    }
+
+    public ListPoints labelled(String text) {
+      return new ListPoints(volume, fromGid, toGid, newest, only, Optional.of(text), around);
+    }
+
+    /** Whether the point is not left out. */
+    public boolean accepts(Point point) {
+      boolean isOfKind =
+          switch (only) {
+            case ANY -> true;
+            case EXPLICIT -> point.explicit();
+            case LABELLED -> point.label().isPresent();
+          };
+      return isOfKind
+          && point.gid() >= fromGid
+          && point.gid() <= toGid
+          && (label.isEmpty() || label.equals(point.label()));
+    }
+
+    /** After a request for the oldest points: the command for the next ones, if there are any. */
     public Optional<ListPoints> next(Reply.Points page) {
       if (!page.more() || page.points().isEmpty()) return Optional.empty();
       long last = page.points().getLast().gid();
       if (last < fromGid)
         throw new IllegalStateException(
             "points from gid %d on were asked for, up to %d they came".formatted(fromGid, last));
-      return Optional.of(new ListPoints(volume, last + 1, 0));
+      return Optional.of(new ListPoints(volume, last + 1, toGid, 0, only, label, around));
     }
   }
 

@@ -429,7 +429,8 @@ public sealed interface Reply {
   record OwnPlace(String data, String log) implements Reply {}
 
   /**
-   * @param more whether there are more points after the last one
+   * @param more whether there are more points after the last one; if the newest were asked for,
+   *     before the first one
    * @param count number of all points of the volume
    */
   record Points(List<Point> points, Boolean more, Optional<Integer> count) implements Reply {

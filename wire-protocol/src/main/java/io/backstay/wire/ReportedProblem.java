@@ -48,6 +48,8 @@ public record ReportedProblem(Kind kind, String found) {
     DIFFS_MISSING,
     /** The files of the volume cannot be read now. */
     UNREADABLE,
+    /** After a start, the archive is still listing or indexing the points of the volume. */
+    INDEXING,
     /** Most of the volume was rewritten with data that do not compress (rule U14). */
     REWRITTEN,
     /** An export of a point does not work. */

@@ -76,6 +76,8 @@ public record Problem(
     ARCHIVE_AWAY(true),
     ARCHIVE_LOST(true),
     ARCHIVE_OLD(false),
+    /** After a start, the points of a volume with a long history are not known yet (rule G3). */
+    ARCHIVE_INDEXING(false),
     ARCHIVE_DAMAGED(false),
     /** There is no complete backup yet. */
     HALF_WAY(false),

@@ -124,6 +124,8 @@ public final class VolumeDiagnosis {
     for (Map.Entry<Copy, Condition> one : conditions.copies().entrySet()) {
       Copy copy = one.getKey();
       if (one.getValue() == Condition.FINE || copy.kind() == Copy.Kind.RECORD) continue;
+      // A server that answers says itself why its copy cannot be used yet.
+      if (one.getValue() == Condition.AWAY && evidence.answers(copy.server())) continue;
       Problem problem = problem(conditions, copy);
       List<Step> steps = problem.remedy().steps();
       // If no archive has a backup, only the first one needs one: the others get theirs from it.
@@ -236,6 +238,13 @@ public final class VolumeDiagnosis {
           isFed(server)
               ? Optional.empty() // Already reported as the condition of a copy.
               : told(Kind.ARCHIVE_DAMAGED, server, trouble, refilled(server));
+      case INDEXING ->
+          told(
+              Kind.ARCHIVE_INDEXING,
+              server,
+              trouble,
+              Remedy.byHand(
+                  "wait; backups and restores of the volume then continue by themselves"));
       case UNREADABLE ->
           told(
               Kind.ARCHIVE_DAMAGED,

@@ -14,20 +14,15 @@ import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.WhichPoint;
 import io.temporal.failure.ApplicationFailure;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Finds a point at an archive. The archive lists its points in pages, because a volume may have
- * many.
- */
+/** Finds a point at one of the archives of a volume. */
 final class PointLookup {
   private static final Logger LOG = LoggerFactory.getLogger(PointLookup.class);
 
@@ -108,7 +103,7 @@ final class PointLookup {
 
   /** The newest points of the archives that answer. */
   private Map<String, List<Point>> newest(String volume, List<String> archives) {
-    ListPoints few = new ListPoints(volume, 0L, ListPoints.POINTS_MAX);
+    ListPoints few = new ListPoints(volume, 0, 1);
     Map<String, List<Point>> newest = new TreeMap<>();
     calls
         .askThoseThere(archives, few, Reply.Points.class)
@@ -116,47 +111,15 @@ final class PointLookup {
     return newest;
   }
 
-  /**
-   * Fails with {@code point-not-reachable} and the neighbouring points, for which all pages are
-   * read.
-   */
+  /** Fails with {@code point-not-reachable} and the neighbouring points. */
   ChosenPoint find(String archive, String volume, Wanted wanted) {
-    List<Point> likely =
-        switch (wanted) {
-          case Wanted.Newest _ ->
-              page(archive, new ListPoints(volume, 0L, ListPoints.POINTS_MAX)).points().stream()
-                  .filter(Point::clean)
-                  .toList();
-          case Wanted.Gid(long gid) ->
-              page(archive, new ListPoints(volume, gid, 0)).points().stream()
-                  .filter(isClean(gid))
-                  .toList();
-          case Wanted.Label _, Wanted.At _ -> List.of();
-        };
-    List<Point> points = likely.isEmpty() ? all(archive, volume) : likely;
     try {
-      return PointChoice.choose(volume, points, wanted);
+      return PointChoice.find(
+          volume, wanted, which -> calls.ask(archive, which, Reply.Points.class).points());
     } catch (RefusedException e) {
       throw RefusalFailure.of(e.refusal());
+    } catch (InterruptedException e) {
+      throw new IllegalStateException("the calls of an activity handle interrupts themselves", e);
     }
-  }
-
-  private static Predicate<Point> isClean(long gid) {
-    return point -> point.gid() == gid && point.clean();
-  }
-
-  private List<Point> all(String archive, String volume) {
-    List<Point> points = new ArrayList<>();
-    Optional<ListPoints> ask = Optional.of(new ListPoints(volume));
-    while (ask.isPresent()) {
-      Reply.Points page = page(archive, ask.get());
-      points.addAll(page.points());
-      ask = ask.get().next(page);
-    }
-    return points;
-  }
-
-  private Reply.Points page(String archive, ListPoints which) {
-    return calls.ask(archive, which, Reply.Points.class);
   }
 }

@@ -6,8 +6,10 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.Command.ListPoints;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -49,6 +51,39 @@ public final class PointChoice {
     record At(Instant time, Duration maxGap) implements Wanted {}
 
     record Label(String label) implements Wanted {}
+  }
+
+  /** Asks an archive for some points of a volume. */
+  public interface Pages<E extends Exception> {
+    List<Point> of(ListPoints which) throws RefusedException, InterruptedException, E;
+  }
+
+  /**
+   * Selects the point at an archive, which sends only those that the choice needs (rule G1).
+   *
+   * @throws RefusedException {@code point-not-reachable}
+   */
+  public static <E extends Exception> ChosenPoint find(
+      String volume, Wanted wanted, Pages<E> archive)
+      throws RefusedException, InterruptedException, E {
+    ListPoints newest = new ListPoints(volume, 0, 1);
+    ListPoints likely =
+        switch (wanted) {
+          case Wanted.Newest _ -> newest;
+          case Wanted.Gid(long gid) -> newest.upTo(gid);
+          case Wanted.Label(String label) -> newest.labelled(label);
+          case Wanted.At at -> ListPoints.around(volume, at.time());
+        };
+    List<Point> points = new ArrayList<>(archive.of(likely));
+    // The other points are those that a refusal names.
+    if (wanted instanceof Wanted.Gid(long gid) && points.stream().noneMatch(it -> it.gid() == gid))
+      points.addAll(archive.of(new ListPoints(volume, gid, 0)));
+    if (wanted instanceof Wanted.Label && points.isEmpty()) {
+      points.addAll(
+          archive.of(new ListPoints(volume, 0, LABELS_TOLD_MAX).only(ListPoints.Only.LABELLED)));
+      if (points.isEmpty()) points.addAll(archive.of(newest));
+    }
+    return choose(volume, points, wanted);
   }
 
   /**

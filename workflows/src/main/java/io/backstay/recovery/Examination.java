@@ -242,6 +242,11 @@ public final class Examination {
           Kind.ARCHIVE, archive, Condition.LOST, "%s has no data of the volume".formatted(archive));
       return;
     }
+    Optional<ReportedProblem> indexing = facts.get().trouble(ReportedProblem.Kind.INDEXING);
+    if (indexing.isPresent()) {
+      found(Kind.ARCHIVE, archive, Condition.AWAY, indexing.get().found());
+      return;
+    }
     if (facts.get().newest().isEmpty()) {
       boolean filling = isBackedUpNow() || !facts.get().running().isEmpty();
       found(

@@ -1,0 +1,221 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.LiveGroup;
+import io.backstay.model.Cut;
+import io.backstay.points.AgedVolume;
+import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
+import io.backstay.twin.Slow;
+import io.backstay.wdiff.DiffHeader;
+import io.backstay.wdiff.DiffSidecar;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** Real servers with 96 MiB of heap, whose archive has days of restore points (rules G1 to G4). */
+@Execution(ExecutionMode.CONCURRENT)
+class AgedGroupTest {
+  private static final String VOLUME = "old";
+  private static final int WEEK = 120_960;
+
+  @TempDir private Path directory;
+  @AutoClose private LiveGroup group;
+  private AgedVolume aged;
+  private long archive;
+
+  private void start(int points, long sizeBytes, String... options) throws Exception {
+    group = launch(options);
+    group.succeed(
+        "volume",
+        "add",
+        VOLUME,
+        "--kind",
+        "logged",
+        "--size",
+        Long.toString(sizeBytes),
+        "--archive",
+        "a0",
+        "--cut-interval",
+        "1h");
+    group.succeed("down", "--yes");
+    aged = new AgedVolume(points, sizeBytes, Time.system().now());
+    Age.generate(group.directory(), VOLUME, aged);
+    group = launch();
+    archive = group.pid("a0");
+    LiveGroup.await(
+        "the index", () -> group.backstay("point", "list", VOLUME, "--last", "1").exit() == 0);
+  }
+
+  /** The group begins a hash backup by itself, because no archive receives the volume's log. */
+  private void awaitProtected() {
+    LiveGroup.await(
+        "continuous backup",
+        () ->
+            group
+                .succeed("volume", "show", VOLUME)
+                .at("/volume/protection")
+                .asText()
+                .equals("continuous"));
+  }
+
+  private LiveGroup launch(String... options) throws Exception {
+    return LiveGroup.launched(directory.resolve("group"), Map.of("BACKSTAY_HEAP", "96m"), options);
+  }
+
+  /** Without an index, restoring the point in the middle ran the archive out of memory. */
+  @Test
+  @Slow
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void aPointInTheMiddleOfTwoDaysIsRestored() throws Exception {
+    start(36_000, 64 << 20);
+    assertRestored(24_000, "--at", aged.time(24_000).plusSeconds(1).toString());
+    assertThat(gids("--last", "20")).hasSize(20).contains(aged.lastGid());
+    assertThat(group.pid("a0")).isEqualTo(archive);
+  }
+
+  @Test
+  @Extra
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void theGeneratorWritesWhatServersWrite() throws Exception {
+    start(100, 64 << 20);
+    awaitProtected();
+    long round = aged.lastGid();
+    List<Long> cuts = new ArrayList<>();
+    Age.write(group, VOLUME, aged, new long[] {1, round}, (_, gid) -> cuts.add(gid));
+    LiveGroup.await("the point", () -> gids("--last", "1").contains(cuts.getLast()));
+    DiffSidecar real = sidecar(cuts.getLast());
+    DiffSidecar generated = sidecar(round);
+    assertThat(generated)
+        .usingRecursiveComparison()
+        .ignoringFields("session", "from", "to", "begin", "cuts", "checksums", "recordVersion")
+        .isEqualTo(real);
+    assertThat(shape(generated.end())).isEqualTo(shape(real.end()));
+    assertThat(wdiffWithoutHeader(generated)).isEqualTo(wdiffWithoutHeader(real));
+  }
+
+  private static List<Object> shape(Cut cut) {
+    return List.of(
+        cut.firstWrite().isPresent(), cut.volumeBytes(), cut.clockSet(), cut.random().isPresent());
+  }
+
+  private Path diffs() {
+    return group.directory().resolve("servers/a0/archive/volumes/" + VOLUME + "/diffs");
+  }
+
+  private Path file(String glob) throws IOException {
+    try (DirectoryStream<Path> found = Files.newDirectoryStream(diffs(), glob)) {
+      return found.iterator().next();
+    }
+  }
+
+  private DiffSidecar sidecar(long gid) throws IOException {
+    return DiffSidecar.decodeTwice("sidecar", Files.readAllBytes(file("*-" + gid + ".side")));
+  }
+
+  /** The header names the log. */
+  private byte[] wdiffWithoutHeader(DiffSidecar sidecar) throws IOException {
+    byte[] bytes = Files.readAllBytes(file("*-" + sidecar.end().gid() + ".wdiff"));
+    return Arrays.copyOfRange(bytes, DiffHeader.SIZE_BYTES, bytes.length);
+  }
+
+  @Test
+  @Extra
+  @Timeout(value = 60, unit = TimeUnit.MINUTES)
+  void everyJobWorksWithAWeekOfPoints() throws Exception {
+    start(WEEK, 256 << 20, "--archives", "2");
+    awaitProtected();
+    assertThat(gids()).hasSizeBetween(WEEK + 1, WEEK + 3).isSorted();
+    assertThat(gids("--snapshots")).contains(5000L, 120_000L).hasSizeLessThan(30);
+    assertRestored(aged.bridgeGid(), "--gid", Long.toString(aged.bridgeGid()));
+    assertRestored(60_000, "--label", "label-60000");
+    assertExported(77_777);
+    group.succeed("verify", VOLUME);
+
+    // The second archive gets a point for each 64 diffs, which keeps this test short.
+    group.succeed("replicate", VOLUME, "--to", "a1", "--merge");
+    assertRestored(aged.lastGid(), "--archive", "a1");
+    healImage();
+    group.succeed("status");
+    recoverLostVolume();
+
+    group.succeed("retain", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48", "--yes");
+    group.succeed("retain", VOLUME);
+    List<Long> kept = gids();
+    assertThat(kept).contains(5000L, 60_000L).hasSizeBetween(16_000, 17_500);
+    assertRestored(60_000, "--gid", "60000");
+    assertThat(group.backstay("apply", VOLUME, "--gid", "60000", "--yes").error().toString())
+        .contains("locked");
+    group.succeed("apply", VOLUME, "--gid", "5000", "--yes");
+    assertThat(gids().getFirst()).isEqualTo(5000);
+    assertRestored(aged.lastGid(), "--gid", Long.toString(aged.lastGid()));
+    assertThat(group.pid("a0")).isEqualTo(archive);
+  }
+
+  private void healImage() throws Exception {
+    try (FileChannel image =
+        FileChannel.open(diffs().resolveSibling("image-1.raw"), StandardOpenOption.WRITE)) {
+      image.write(
+          ByteBuffer.wrap(new byte[] {1, 2, 3}), (long) aged.blocks(1)[0] * AgedVolume.BLOCK_BYTES);
+    }
+    String gid = Long.toString(aged.secondImageGid() + 10);
+    assertThat(group.backstay("verify", VOLUME, "--gid", gid).exit()).isNotZero();
+    group.succeed("heal", VOLUME, "--archive", "a0", "--from", "a1");
+    group.succeed("verify", VOLUME, "--gid", gid);
+  }
+
+  private void recoverLostVolume() throws Exception {
+    Path data = Age.data(group.directory(), VOLUME);
+    group.succeed("volume", "stop", VOLUME, "--yes");
+    Files.delete(data);
+    group.killAndAwaitNext("s0");
+    group.succeed("recover", "run", "--yes");
+    Age.compare(data, aged.lastGid());
+  }
+
+  private List<Long> gids(String... options) {
+    JsonNode points = group.succeed(words(List.of("point", "list", VOLUME), options));
+    return points.valueStream().map(point -> point.path("gid").asLong()).toList();
+  }
+
+  private void assertRestored(long gid, String... which) throws IOException {
+    Path file = directory.resolve("restored.img");
+    group.succeed(words(List.of("restore", VOLUME, "--to", file.toString()), which));
+    Age.compare(file, gid);
+    Files.delete(file);
+  }
+
+  private void assertExported(long gid) throws Exception {
+    JsonNode export = group.succeed("export", VOLUME, "--gid", Long.toString(gid));
+    Path file = directory.resolve("exported.img");
+    Process copy =
+        new ProcessBuilder("nbdcopy", export.path("nbdUri").asText(), file.toString())
+            .inheritIO()
+            .start();
+    assertThat(copy.waitFor()).isZero();
+    Age.compare(file, gid);
+    group.succeed("export", VOLUME, "--close", export.path("name").asText());
+  }
+
+  private static String[] words(List<String> first, String... more) {
+    return Stream.concat(first.stream(), Stream.of(more)).toArray(String[]::new);
+  }
+}

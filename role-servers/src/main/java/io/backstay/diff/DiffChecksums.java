@@ -1,0 +1,98 @@
+package io.backstay.diff;
+
+import io.backstay.seam.BufferPool;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Payload;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+
+/**
+ * The CRC32C of each 64 KiB of a stored wdiff. They are in its sidecar, or for a large wdiff in a
+ * {@link DiffSidecar.Table table} at its end, of which one block at a time is in memory.
+ * Thread-safe.
+ */
+public final class DiffChecksums {
+  /** Number of checksums in a block of the table. */
+  static final int IN_BLOCK = Payload.CHECKSUM_BLOCK / Integer.BYTES;
+
+  private final String name;
+  private final long fileBytes;
+  private final ByteBuffer listed;
+
+  /** Number of blocks whose checksums are in the table. */
+  private final int tabled;
+
+  private volatile Optional<TableBlock> last = Optional.empty();
+
+  private record TableBlock(int number, ByteBuffer checksums) {}
+
+  /** Reads a block of the wdiff, as {@link BlockDevice#read} does. */
+  public interface Blocks {
+    void read(long offset, ByteBuffer into) throws IOException;
+  }
+
+  public DiffChecksums(DiffSidecar sidecar) {
+    this.name = sidecar.fileName();
+    this.fileBytes = sidecar.fileBytes();
+    this.listed = sidecar.checksums().view().order(ByteOrder.LITTLE_ENDIAN);
+    this.tabled = (int) (sidecar.tableAt() / Payload.CHECKSUM_BLOCK);
+  }
+
+  /** The memory that this may take. */
+  public int sizeBytes() {
+    return listed.limit() + (tabled == 0 ? 0 : Payload.CHECKSUM_BLOCK);
+  }
+
+  /**
+   * The number of the wdiff's block that has the checksum of a block; empty if the sidecar has it.
+   */
+  public Optional<Integer> tableBlock(int block) {
+    return block >= tabled ? Optional.empty() : Optional.of(tabled + block / IN_BLOCK);
+  }
+
+  /**
+   * @throws CorruptDiffException if the table is damaged
+   */
+  public int of(int block, Blocks wdiff) throws IOException {
+    if (block >= tabled) return listed.getInt(Integer.BYTES * (block - tabled));
+    int number = block / IN_BLOCK;
+    Optional<TableBlock> known = last.filter(one -> one.number == number);
+    if (known.isEmpty()) last = known = Optional.of(read(number, wdiff));
+    return known.get().checksums.getInt(Integer.BYTES * (block % IN_BLOCK));
+  }
+
+  private TableBlock read(int number, Blocks wdiff) throws IOException {
+    long offset = (long) (tabled + number) * Payload.CHECKSUM_BLOCK;
+    int length = (int) Math.min(Payload.CHECKSUM_BLOCK, fileBytes - offset);
+    ByteBuffer bytes = BufferPool.aligned(Payload.CHECKSUM_BLOCK).limit(length);
+    wdiff.read(offset, bytes);
+    if (Payload.checksumsOf(bytes.flip())[0] != listed.getInt(Integer.BYTES * number))
+      throw new CorruptDiffException(
+          "the checksums at byte %d of the wdiff of %s are damaged".formatted(offset, name));
+    return new TableBlock(number, bytes.order(ByteOrder.LITTLE_ENDIAN));
+  }
+
+  /** Checks a wdiff that is being received, whose table comes last. */
+  public final class InOrder {
+    private final CRC32C table = new CRC32C();
+    private int block;
+
+    /**
+     * Whether the next block may have this checksum. Damage before the table is noticed within 1
+     * GiB, and at the latest when the table begins.
+     */
+    public boolean accepts(int checksum) {
+      int number = block++;
+      if (number >= tabled) return checksum == listed.getInt(Integer.BYTES * (number - tabled));
+      table.update(BlockChecksums.encoded(checksum));
+      if (block < tabled && block % IN_BLOCK != 0) return true;
+      boolean isRight =
+          (int) table.getValue() == listed.getInt(Integer.BYTES * (number / IN_BLOCK));
+      table.reset();
+      return isRight;
+    }
+  }
+}

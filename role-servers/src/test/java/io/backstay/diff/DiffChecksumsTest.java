@@ -1,0 +1,113 @@
+package io.backstay.diff;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.history.KeptDiff;
+import io.backstay.model.Compression;
+import io.backstay.model.Point;
+import io.backstay.points.TestDiffs;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.Directory;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.wdiff.DiffPack;
+import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Payload;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A wdiff of any size has a small sidecar, because its checksums are at its end (rule G11). */
+class DiffChecksumsTest {
+  private static final int RECORDS = 400;
+  private static final int RECORD_BYTES = 8192;
+
+  private final MemoryDisk disk = new MemoryDisk();
+  private final Directory directory = disk.directory("/diffs");
+  private DiffSidecar sidecar;
+
+  @BeforeEach
+  void writeALargeDiff() throws IOException {
+    try (DiffDraft draft = new DiffDraft(directory, "draft", BufferPool.aligned(8192));
+        SortedDiffWriter writer =
+            new SortedDiffWriter(draft, TestDiffs.SESSION.uuid(), Compression.DEFAULT)) {
+      writer.allowTable(40);
+      for (int i = 0; i < RECORDS; i++)
+        writer.add(100L * i, RECORD_BYTES / 512, Kind.NORMAL, content(i));
+      writer.finish(draft);
+      draft.finish();
+      draft.rename("large");
+      KeptDiff ends = TestDiffs.diff(1, 2, false);
+      sidecar =
+          new DiffSidecar(
+              "vol0",
+              ends.session(),
+              ends.diff().from(),
+              ends.diff().to(),
+              ends.begin(),
+              List.of(ends.end()),
+              false,
+              1 << 30,
+              1,
+              List.of("a0"),
+              writer.fileBytes(),
+              writer.packs(),
+              writer.checksums(),
+              Optional.empty(),
+              Point.Proof.FROZEN,
+              writer.table());
+    }
+  }
+
+  private static ByteBuffer content(int record) {
+    byte[] bytes = new byte[RECORD_BYTES];
+    new Random(record).nextBytes(bytes);
+    return ByteBuffer.wrap(bytes);
+  }
+
+  private int readRecords() throws IOException {
+    int records = 0;
+    try (SortedDiffReader reader =
+        new SortedDiffReader(DiffInput.of("large", directory.openDevice("large"), sidecar))) {
+      while (reader.next().isPresent()) records++;
+    }
+    return records;
+  }
+
+  private boolean isAcceptedInOrder() throws IOException {
+    int[] checksums = Payload.checksumsOf(ByteBuffer.wrap(directory.read("large")));
+    return Arrays.stream(checksums).allMatch(new DiffChecksums(sidecar).new InOrder()::accepts);
+  }
+
+  @Test
+  void theSidecarHasOnlyTheChecksumsOfTheTable() throws IOException {
+    assertThat(sidecar.checksums().size() + sidecar.packs().size()).isEqualTo(Integer.BYTES);
+    assertThat(sidecar.packCount()).isEqualTo(Math.ceilDiv(RECORDS, DiffPack.RECORDS_MAX));
+    assertThat(DiffSidecar.decode("sidecar", sidecar.encode())).isEqualTo(sidecar);
+    assertThat(directory.sizeBytes("large")).isEqualTo(sidecar.fileBytes());
+    assertThat(readRecords()).isEqualTo(RECORDS);
+    assertThat(isAcceptedInOrder()).isTrue();
+  }
+
+  @Test
+  void damageInTheDataIsNoticed() throws IOException {
+    assertNoticed(sidecar.tableAt() / 2);
+  }
+
+  @Test
+  void damageInTheTableIsNoticed() throws IOException {
+    assertNoticed(sidecar.tableAt() + 9);
+  }
+
+  private void assertNoticed(long position) throws IOException {
+    disk.rot("/diffs/large", position, 1);
+    assertThatThrownBy(this::readRecords).isInstanceOf(CorruptDiffException.class);
+    assertThat(isAcceptedInOrder()).isFalse();
+  }
+}
