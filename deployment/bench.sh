@@ -3,7 +3,7 @@
 
 bench_help() {
   cat <<'EOF'
-Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500] [--dir DIRECTORY]
+Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500] [--points 120960] [--dir DIRECTORY]
 
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
   restore      beside nbdkit and nbdcopy, dd, qemu-img
@@ -12,6 +12,8 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   continuous   what continuous backup costs clients, and how far behind an archive is
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
+  age          --volumes (1) with a generated history of --points (a week), with 96 MiB of heap
+  age-real     the same number of points through real servers, with replication and retention; takes an hour
   endurance    a logged volume under random writes for --seconds, such as 600
 
 It needs about six times the size on the disk. As root it empties the page cache before each run.
@@ -339,13 +341,18 @@ run_bench() {
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
   size=4G rounds=3 seconds_each=6 volumes=500 writer= work=$app_root/bench names=() commands=() checks=()
-  [[ $what != thin ]] || size=8T
+  points=120960
+  case $what in
+    thin) size=8T ;;
+    age | age-real) size=1G volumes=1 ;;
+  esac
   while (($#)); do
     case $1 in
       --size) size=$2 ;;
       --rounds) rounds=$2 ;;
       --seconds) seconds_each=$2 ;;
       --volumes) volumes=$2 ;;
+      --points) points=$2 ;;
       --dir) work=$(realpath -m -- "$2") ;;
       *) die 2 "there is no option $1; see backstay bench" ;;
     esac
@@ -357,9 +364,14 @@ run_bench() {
   done
   ((${#missing[@]} == 0)) || die 1 "missing programs: ${missing[*]}"
   mkdir -p "$work"
-  trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log}' EXIT
+  trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
   case $what in
     full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
+    age | age-real)
+      # shellcheck source=deployment/bench-age.sh
+      source "$root/deployment/bench-age.sh"
+      "${what/-/_}"
+      ;;
     *) die 2 "there is no benchmark '$what'; see backstay bench" ;;
   esac
 }

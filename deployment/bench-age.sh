@@ -1,0 +1,126 @@
+# "backstay bench age": volumes with a long history, served with 96 MiB of heap. Sourced by bench.sh.
+# Every restored point is compared with the model in AgedVolume.
+
+export BACKSTAY_HEAP=96m
+at="--dir $work/group"
+mapfile -t aged_volumes < <(seq -f 'old%g' "$volumes")
+
+# The generator and the model are test code.
+aged() { (run_from cli test io.backstay.proof.Age "$@"); }
+
+a0() { bs status | jq -r ".servers[] | select(.name == \"a0\") | .$1"; }
+
+heap_of_a0() { heaps | grep ' a0:'; }
+
+# restored VOLUME GID ROUND [OPTION...]: restores a point, and compares it with the model after that round.
+restored() {
+  rm -f "$work/copy"
+  timed "restore gid $2 of $1${4:+ ${*:4}}" "$launcher restore $1 --gid $2 --to $work/copy $at ${*:4}"
+  aged compare "$work/copy" "$3" || die 1 "gid $2 of $1 was restored with wrong data"
+  rm -f "$work/copy"
+}
+
+# awaited TITLE CONDITION: times how long it takes until a shell command succeeds.
+awaited() { timed "$1" "until $2; do sleep 0.5; done"; }
+
+add_aged() {
+  bs volume add "${aged_volumes[@]}" --kind logged --size "$size" --archive a0 >/dev/null
+}
+
+# The commands that must be as fast with a long history as with a short one.
+questions() {
+  local volume=${aged_volumes[0]} when
+  when=$(bs point list "$volume" --last 5 | jq -r '.[0].time')
+  names=() commands=() checks=()
+  contender "status" "$launcher status $at" :
+  contender "point list --last 20" "$launcher point list $volume --last 20 $at" :
+  contender "restore --at TIME --dry-run" "$launcher restore $volume --at $when --to $work/copy --dry-run $at" :
+  (settle() { :; } && race "$1")
+}
+
+# A history from the generator, without an index, as an earlier release would have left it.
+age() {
+  local volume=${aged_volumes[0]} last gid files started round
+  bs up >/dev/null
+  add_aged
+  bs backup full "$volume" >/dev/null
+  aged write "$work/group" "$size" 1 9 "$volume" >/dev/null
+  bs snapshot take "$volume" >/dev/null
+  questions "with ten points"
+  heap_of_a0
+  bs down --yes >/dev/null
+  rm -rf "$work/group"
+
+  bs up >/dev/null
+  add_aged
+  bs down --yes >/dev/null
+  say "generating $points points for each of ${#aged_volumes[@]} volumes"
+  last=$(aged generate "$work/group" "$size" "$points" "${aged_volumes[@]}")
+  files=$work/group/servers/a0/archive/volumes/$volume
+  bs up >/dev/null
+  started=$(a0 pid)
+  awaited "first start: list the points" "$launcher status $at -o json | jq -e 'all(.volumes[]; .newestRestorable)'"
+  awaited "first start: index and hash backup" \
+    "$launcher status $at -o json | jq -e 'all(.volumes[]; .protection == \"continuous\")'"
+  [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
+  # The group works in the background for some more minutes. The measurements wait for the index.
+  awaited "first start: the rest of the index" "[[ -z \$(find $files/../*/diffs/index -newermt '-10 seconds' -print -quit) ]]"
+
+  settle
+  kill -9 "$started"
+  awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at"
+  started=$(a0 pid)
+  questions "with $points points"
+  for gid in $((last / 8)) $((last / 2)) $((last - 1)); do
+    settle
+    timed "export gid $gid and read a block" \
+      "qemu-io -r -f raw -c 'read 0 4k' \"\$($launcher export $volume --gid $gid --name bench $at -o json | jq -r .nbdUri)\""
+    bs export "$volume" --close bench >/dev/null
+  done
+  settle
+  timed "read the image and the diffs once" "tar -cf - -C $files --exclude index --exclude 'image-0.*' . | wc -c"
+  settle
+  restored "$volume" "$last" "$last"
+  for volume in "${aged_volumes[@]}"; do
+    round=$((last / 8 + (RANDOM * 32768 + RANDOM) % (last * 7 / 8)))
+    restored "$volume" "$round" "$round"
+  done
+  du -sh --apparent-size "$files/diffs/index" "$files/diffs" | sed "s|$files/||"
+  sleep 65 # An idle archive empties its caches.
+  heap_of_a0
+  bs retain set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
+  timed "retention removes the oldest day" "$launcher retain $volume $at"
+  restored "$volume" "$last" "$last"
+  [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
+  peaks
+}
+
+# The same writes through real servers, while replication and retention run.
+age_real() {
+  local volume=${aged_volumes[0]} started first step=$((points / 12 + 1)) round gid
+  bs up --archives 2 >/dev/null
+  add_aged
+  bs backup full "$volume" >/dev/null
+  bs retain set "$volume" --keep-last $((points * 5 / 6)) >/dev/null
+  started=$(bs status | jq -c '[.servers[].pid]')
+  aged write "$work/group" "$size" 1 "$points" "$volume" >"$work/rounds" &
+  writer=$!
+  for ((first = step; first < points + step; first += step)); do
+    until (($(wc -l <"$work/rounds") >= (first < points ? first : points))); do
+      kill -0 "$writer" 2>/dev/null || (($(wc -l <"$work/rounds") == points)) || die 1 "the client has ended"
+      sleep 1
+    done
+    say "$(wc -l <"$work/rounds") points after $SECONDS s"
+    read -r round gid < <(head -n "$first" "$work/rounds" | tail -n $((step * 6)) | shuf -n 1)
+    timed "wait for the archive" "$launcher snapshot take $volume $at"
+    timed "replicate" "$launcher replicate $volume --to a1 $at"
+    timed "retention" "$launcher retain $volume $at"
+    restored "$volume" "$gid" "$round" --archive a$((first / step % 2))
+  done
+  wait "$writer"
+  writer=
+  echo "$(bs volume show "$volume" | jq .pointCount) points remain"
+  heaps
+  peaks
+  [[ $(bs status | jq -c '[.servers[].pid]') == "$started" ]] || die 1 "a server was restarted: see the logs"
+}
