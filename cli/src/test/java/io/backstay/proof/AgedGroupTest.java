@@ -157,7 +157,7 @@ class AgedGroupTest {
     group.succeed("status");
     recoverLostVolume();
 
-    group.succeed("retain", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48", "--yes");
+    group.succeed("retain", "set", VOLUME, "--keep-within", "1d", "--keep-hourly", "48");
     group.succeed("retain", VOLUME);
     List<Long> kept = gids();
     assertThat(kept).contains(5000L, 60_000L).hasSizeBetween(16_000, 17_500);

@@ -16,6 +16,8 @@ import java.util.Optional;
  * @param applying progress while diffs are written into the image
  * @param rewrittenSince time of the point before this one, if most data of a plain volume were
  *     replaced since by data that do not compress (rule U14)
+ * @param sourceRead present after an apply: the time of the last full or hash backup that is in the
+ *     image
  */
 public record Image(
     long serial,
@@ -23,12 +25,18 @@ public record Image(
     Point point,
     Generations base,
     Optional<Applying> applying,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> rewrittenSince) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> rewrittenSince,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> sourceRead) {
   public Image(long serial, String operation, Point point, Generations base) {
-    this(serial, operation, point, base, Optional.empty(), Optional.empty());
+    this(serial, operation, point, base, Optional.empty(), Optional.empty(), Optional.empty());
   }
 
   public Image with(Optional<Applying> newApplying) {
-    return new Image(serial, operation, point, base, newApplying, rewrittenSince);
+    return new Image(serial, operation, point, base, newApplying, rewrittenSince, sourceRead);
+  }
+
+  /** When the whole source was last read for this image. An apply of a log does not change that. */
+  public Instant lastBackup() {
+    return sourceRead.orElse(point.time());
   }
 }

@@ -65,7 +65,8 @@ final class PlainIntake extends ImageIntake {
           point,
           Generations.of(PlainPoint.of(point)),
           Optional.empty(),
-          rewrittenSince);
+          rewrittenSince,
+          Optional.empty());
     };
   }
 

@@ -141,7 +141,7 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
   private boolean isMended(ArchiveVolume volume, LedgerEntry doubt) {
     try {
       boolean hasNewImage =
-          volume.images().stream().anyMatch(image -> image.point().time().isAfter(doubt.changed()));
+          volume.images().stream().anyMatch(image -> image.lastBackup().isAfter(doubt.changed()));
       return hasNewImage
           || isOfAnOlderImage(volume, doubt)
           || histories

@@ -29,6 +29,7 @@ import io.backstay.volume.RunningOperation;
 import io.backstay.volume.Task;
 import io.backstay.wire.Command;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -150,9 +151,15 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
     Applying applying = image.applying().get();
     Diffs chain = Branches.toFinishApplying(now, image, at.histories().of(volume));
     long chainBytes = chain.bytes();
+    Instant lastBackup =
+        chain
+            .compared()
+            .lasts()
+            .map(kept -> kept.end().time())
+            .reduce(image.lastBackup(), (_, later) -> later);
     KeptDiff last = chain.getLast();
     long storedBytes = rewrite(operation, image, chain);
-    Image folded = folded(image, applying, last, storedBytes);
+    Image folded = folded(image, applying, last, storedBytes, lastBackup);
     long freed = chainBytes + droppedBytes(now, folded);
     return new Conclusion<>(
         new WorkResult.Applied(
@@ -209,7 +216,8 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
             .toList());
   }
 
-  private static Image folded(Image image, Applying applying, KeptDiff last, long storedBytes) {
+  private static Image folded(
+      Image image, Applying applying, KeptDiff last, long storedBytes, Instant lastBackup) {
     return new Image(
         image.serial(),
         image.operation(),
@@ -221,7 +229,10 @@ public record ApplyWork(ArchiveParts at, RemovalCheck admission)
             applying.sizeBytes(),
             storedBytes,
             last.proof()),
-        new Generations(last.session(), applying.to(), applying.to()));
+        new Generations(last.session(), applying.to(), applying.to()),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.of(lastBackup));
   }
 
   /** The remaining images: the changed one and all later ones. */

@@ -94,11 +94,13 @@ public record RetainWork(
     for (FormerPolicy one : former) others.add(one.keeping(seen, held));
     for (ArchiveVolume disk : MachineMoments.others(volume, store.all())) {
       Optional<RetentionPolicy> its = disk.retention().or(() -> policy);
-      if (its.isPresent())
+      List<RetentionPolicy> all = new ArrayList<>(its.stream().toList());
+      former(disk).forEach(one -> one.policy().ifPresent(all::add));
+      for (RetentionPolicy one : all)
         others.add(
             MachineMoments.keeping(
                 disk.volume(),
-                Retention.decide(its.get(), points.of(disk).points(), admission.held(disk))));
+                Retention.decide(one, points.of(disk).points(), admission.held(disk))));
     }
     return point -> {
       // Points that an operator deleted do not count for a policy, and go when their time is over.

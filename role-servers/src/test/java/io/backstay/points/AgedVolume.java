@@ -71,7 +71,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest) {
 
   /** The last gid of the first log. */
   public long bridgeGid() {
-    return MERGED_DIFFS * MERGED_CUTS + points / 20;
+    return (long) MERGED_DIFFS * MERGED_CUTS + points / 20;
   }
 
   /** The gid at which the second full backup began. */
