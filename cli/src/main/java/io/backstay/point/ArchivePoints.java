@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,6 +81,16 @@ public final class ArchivePoints {
   public ChosenPoint choose(PointChoice.Wanted wanted)
       throws RefusedException, IOException, InterruptedException {
     return PointChoice.find(volume, wanted, which -> page(which).points());
+  }
+
+  /** Passes on all points of a kind, page by page. Only the first page may be empty. */
+  void forEachPage(ListPoints.Only which, Consumer<List<Point>> visitor)
+      throws RefusedException, IOException, InterruptedException {
+    for (var ask = Optional.of(new ListPoints(volume).only(which)); ask.isPresent(); ) {
+      Reply.Points page = page(ask.get());
+      if (ask.get().fromGid() == 0 || !page.points().isEmpty()) visitor.accept(page.points());
+      ask = ask.get().next(page);
+    }
   }
 
   /** At most this many of the newest points of a kind. */

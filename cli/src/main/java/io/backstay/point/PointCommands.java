@@ -10,14 +10,13 @@ import io.backstay.command.VolumeRecords;
 import io.backstay.group.GroupFile;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
+import io.backstay.terminal.Output;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.ResultText;
 import io.backstay.terminal.Table;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.DeletePoint;
-import java.io.IOException;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -116,9 +115,12 @@ public final class PointCommands {
         Servers servers = connection.servers(group);
         ProtectionRecord record = VolumeRecords.find(servers, volume);
         ArchivePoints from = ArchivePoints.of(servers, record, archive);
-        List<Point> points = wanted(from);
         List<String> aside = from.putAside();
-        shell.output().list(points, () -> table(points) + also(from.archive(), aside));
+        ListPoints.Only which = snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY;
+        Output.Pages<Point> pages = shell.output().new Pages<>(PointCommands::table);
+        if (last == null) from.forEachPage(which, pages::add);
+        else pages.add(from.newest(last, which));
+        pages.end(also(from.archive(), aside));
       }
       return 0;
     }
@@ -127,16 +129,9 @@ public final class PointCommands {
     private static String also(String archive, List<String> aside) {
       return aside.stream()
           .map(name ->
-              "\nput aside, of another history: backstay point list %1$s --archive %2$s (to delete it: backstay volume clear %1$s)"
+              "put aside, of another history: backstay point list %1$s --archive %2$s (to delete it: backstay volume clear %1$s)"
                   .formatted(name, archive))
-          .collect(Collectors.joining());
-    }
-
-    private List<Point> wanted(ArchivePoints points)
-        throws IOException, InterruptedException, RefusedException {
-      return points.newest(
-          last == null ? Integer.MAX_VALUE : last,
-          snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY);
+          .collect(Collectors.joining("\n"));
     }
   }
 

@@ -5,6 +5,8 @@ import io.backstay.wire.Cbor;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -44,6 +46,46 @@ public final class Output {
       case JSONL -> values.forEach(value -> out.println(line(value)));
     }
     out.flush();
+  }
+
+  /** Prints a list page by page, so that it may be longer than fits into memory. */
+  public final class Pages<T> {
+    private final Function<List<T>, String> table;
+    private Optional<String> head = Optional.empty();
+
+    /**
+     * @param table its first line is left out if it is that of the page before
+     */
+    public Pages(Function<List<T>, String> table) {
+      this.table = table;
+    }
+
+    /** Only the first page may be empty. */
+    public void add(List<T> page) {
+      switch (format) {
+        case TEXT -> {
+          String[] text = table.apply(page).split("\\R", 2);
+          if (!head.equals(Optional.of(text[0]))) print(text[0]);
+          if (text.length > 1) print(text[1]);
+          head = Optional.of(text[0]);
+        }
+        case JSON -> {
+          String array = pretty(page);
+          out.print((head.isEmpty() ? "[" : ",") + array.substring(1, array.length() - 2));
+          head = Optional.of("");
+        }
+        case JSONL -> page.forEach(value -> out.println(line(value)));
+      }
+    }
+
+    /**
+     * @param note for people, after the table
+     */
+    public void end(String note) {
+      if (format == OutputFormat.JSON) out.println(" ]");
+      if (format == OutputFormat.TEXT) print(note);
+      out.flush();
+    }
   }
 
   private void print(String text) {

@@ -1,5 +1,6 @@
 package io.backstay.point;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
@@ -10,9 +11,13 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.terminal.Output;
+import io.backstay.terminal.OutputFormat;
 import io.backstay.terminal.Schema;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command.ListPoints;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,6 +42,24 @@ class ArchivePointsTest {
     assertThat(all).extracting(Point::gid).containsExactly(0L, 1L, 2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L);
     assertThat(servers.journal()).hasSizeGreaterThan(1).containsOnly("a0 ListPoints");
     assertThat(Schema.of("point-list").misfits(Cbor.json().valueToTree(all))).isEmpty();
+  }
+
+  @Test
+  void thePagesOfAListArePrintedAsOne() throws Exception {
+    List<Point> all = points(null).newest(Integer.MAX_VALUE, ListPoints.Only.ANY);
+    for (OutputFormat format : OutputFormat.values()) {
+      ByteArrayOutputStream whole = new ByteArrayOutputStream();
+      output(whole, format).list(all, () -> PointCommands.table(all));
+      ByteArrayOutputStream paged = new ByteArrayOutputStream();
+      Output.Pages<Point> pages = output(paged, format).new Pages<>(PointCommands::table);
+      points(null).forEachPage(ListPoints.Only.ANY, pages::add);
+      pages.end("");
+      assertThat(paged.toString(UTF_8)).isEqualTo(whole.toString(UTF_8));
+    }
+  }
+
+  private static Output output(ByteArrayOutputStream to, OutputFormat format) {
+    return new Output(new PrintStream(to, true, UTF_8), System.err, format);
   }
 
   @Test
