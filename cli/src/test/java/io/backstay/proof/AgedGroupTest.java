@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Real servers with 96 MiB of heap, whose archive has days of restore points (rules G1 to G4). */
+/** Real servers with a small heap, whose archive has a long history (rules G1 to G4). */
 @Execution(ExecutionMode.CONCURRENT)
 class AgedGroupTest {
   private static final String VOLUME = "old";
@@ -41,6 +41,7 @@ class AgedGroupTest {
   @AutoClose private LiveGroup group;
   private AgedVolume aged;
   private long archive;
+  private String heap = "96m";
 
   private void start(int points, long sizeBytes, String... options) throws Exception {
     group = launch(options);
@@ -78,16 +79,20 @@ class AgedGroupTest {
   }
 
   private LiveGroup launch(String... options) throws Exception {
-    return LiveGroup.launched(directory.resolve("group"), Map.of("BACKSTAY_HEAP", "96m"), options);
+    return LiveGroup.launched(directory.resolve("group"), Map.of("BACKSTAY_HEAP", heap), options);
   }
 
-  /** Without an index, restoring the point in the middle ran the archive out of memory. */
+  /**
+   * Without an index, this restore ran the archive out of memory. With 96 MiB that took two days of
+   * points, so a smaller heap keeps the test short.
+   */
   @Test
   @Slow
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void aPointInTheMiddleOfTwoDaysIsRestored() throws Exception {
-    start(36_000, 64 << 20);
-    assertRestored(24_000, "--at", aged.time(24_000).plusSeconds(1).toString());
+  void aLongChainIsRestoredInASmallHeap() throws Exception {
+    heap = "56m";
+    start(9000, 32 << 20);
+    assertRestored(8500, "--at", aged.time(8500).plusSeconds(1).toString());
     assertThat(gids("--last", "20")).hasSize(20).contains(aged.lastGid());
     assertThat(group.pid("a0")).isEqualTo(archive);
   }
@@ -172,7 +177,7 @@ class AgedGroupTest {
 
   private void healImage() throws Exception {
     try (FileChannel image =
-        FileChannel.open(diffs().resolveSibling("image-1.raw"), StandardOpenOption.WRITE)) {
+        FileChannel.open(diffs().resolveSibling("image-000001.raw"), StandardOpenOption.WRITE)) {
       image.write(
           ByteBuffer.wrap(new byte[] {1, 2, 3}), (long) aged.blocks(1)[0] * AgedVolume.BLOCK_BYTES);
     }
