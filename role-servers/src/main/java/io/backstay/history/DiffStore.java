@@ -181,7 +181,8 @@ public final class DiffStore {
     directory.scan(name -> {
       DiffNames.Name.of(name).ifPresent(tally::add);
     });
-    listed.removeAll(Set.copyOf(tally.matching()));
+    Set<Segment> matching = Set.copyOf(tally.matching());
+    listed.removeIf(segment -> matching.contains(segment) && !segment.hasFailed());
     for (Segment segment : listed)
       try (var _ = changing.hold()) {
         if (!isReadable(segment)) continue;

@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /**
  * Up to {@link #DIFFS_MAX} consecutive diffs: the unit in which the list of a volume's diffs is
- * stored and read. Only the summary of a stored segment is in memory. Immutable.
+ * stored and read. Only the summary of a stored segment is in memory. Its diffs never change.
  *
  * <p>Within a segment nothing unusual happens (see {@link #follows}), so most questions can be
  * answered from its first and last diff.
@@ -24,6 +24,7 @@ final class Segment {
   private final Summary summary;
   private final Optional<String> file;
   private final Entries entries;
+  private volatile boolean hasFailed;
 
   /** Reads the diffs of a segment. */
   interface Entries {
@@ -147,8 +148,14 @@ final class Segment {
     try {
       return entries.of(this);
     } catch (IOException e) {
+      hasFailed = true;
       throw new UncheckedIOException(e.getMessage(), e);
     }
+  }
+
+  /** Whether {@link #diffs} has ever failed. */
+  boolean hasFailed() {
+    return hasFailed;
   }
 
   /** False if its file is lost and cannot be rebuilt, because its diffs have changed. */

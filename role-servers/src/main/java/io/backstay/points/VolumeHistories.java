@@ -192,12 +192,11 @@ public final class VolumeHistories implements VolumeDiffs {
           diffs.all().size(),
           Duration.ofNanos(time.nanos() - began).toMillis());
       try (var _ = opening.hold()) {
-        // Otherwise, the volume's files have got another name meanwhile.
         if (slow.equals(openings.get(volume))) opened(volume, diffs);
       }
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       LOG.error("{}: its diffs cannot be read", volume, e);
-      slow.failure.set(e);
+      slow.failure.set(e instanceof IOException io ? io : new IOException(e));
     } finally {
       try (var _ = opening.hold()) {
         openings.remove(volume, slow);
@@ -427,10 +426,19 @@ public final class VolumeHistories implements VolumeDiffs {
   }
 
   /** Closes the diffs, because the volume's files are about to get another name. */
-  public void release(String volume) {
+  public void release(String volume) throws StillOpening {
     try (var _ = opening.hold()) {
-      stores.remove(volume);
+      // The thread that opens them would continue in whatever directory gets their name.
+      if (openings.containsKey(volume)) throw new StillOpening(volume);
+      renamed(volume);
+    }
+  }
+
+  /** Forgets diffs that somebody opened between {@link #release} and the change of their name. */
+  public void renamed(String volume) {
+    try (var _ = opening.hold()) {
       openings.remove(volume);
+      stores.remove(volume);
       quiet.release(volume);
     }
   }

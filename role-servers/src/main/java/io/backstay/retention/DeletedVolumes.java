@@ -85,7 +85,7 @@ public final class DeletedVolumes {
               return before.clear();
             });
     // A transfer that had not ended yet may have opened them again.
-    histories.release(volume);
+    histories.renamed(volume);
     LOG.info("{}: cleared; its points stay as {}", volume, aside);
     return store.get(aside);
   }
@@ -151,7 +151,7 @@ public final class DeletedVolumes {
             ArchiveVolume again = before.named(record.volume()).orElseThrow();
             return again.under(signed, record).with(again.ledger().broughtBack(since.ledger()));
           });
-      histories.release(aside);
+      histories.renamed(aside);
       LOG.info("{}: its points are back, they were kept as {}", record.volume(), aside);
     }
   }

@@ -8,6 +8,7 @@ import io.backstay.model.Heal;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.Signed;
 import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -103,6 +104,20 @@ class HealingTest extends TwoArchives {
     assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed()).isZero();
     group.archive.dieAndStart();
     assertAllAreRight();
+  }
+
+  /** The apply gives the image a later time, but it is no new backup. */
+  @Test
+  void anApplyDoesNotHideKnownDamage() throws Exception {
+    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
+    long first = group.points().getFirst().gid();
+    assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
+    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7); // Otherwise the apply might notice it.
+    snapshots(1);
+    long gid = replicated().gid();
+    Signed grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
+    done(group.archive, new Work.Apply(gid, Optional.of(grant)), 100);
+    assertThat(damage()).isPresent();
   }
 
   @Test
