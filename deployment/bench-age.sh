@@ -61,7 +61,7 @@ age() {
   started=$(a0 pid)
   awaited "first start: list the points" "$launcher status $at -o json | jq -e 'all(.volumes[]; .newestRestorable)'"
   awaited "first start: index and hash backup" \
-    "$launcher status $at -o json | jq -e 'all(.volumes[]; .protection == \"continuous\")'"
+    "$launcher status $at -o json | jq -e 'all(.volumes[]; .protection == \"CONTINUOUS\")'"
   [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
   # The group works in the background for some more minutes. The measurements wait for the index.
   awaited "first start: the rest of the index" "[[ -z \$(find $files/../*/diffs/index -newermt '-10 seconds' -print -quit) ]]"

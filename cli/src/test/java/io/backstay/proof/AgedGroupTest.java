@@ -75,7 +75,7 @@ class AgedGroupTest {
                 .succeed("volume", "show", VOLUME)
                 .at("/volume/protection")
                 .asText()
-                .equals("continuous"));
+                .equals("CONTINUOUS"));
   }
 
   private LiveGroup launch(String... options) throws Exception {

@@ -11,6 +11,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
 import io.backstay.nbd.VolumeDoor;
+import io.backstay.seam.Gate;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.RoleParts;
 import io.backstay.space.Forecast;
@@ -19,9 +20,11 @@ import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
@@ -31,6 +34,7 @@ import org.slf4j.LoggerFactory;
 /** The logged volumes of a storage: creates, serves and removes them. */
 final class LoggedVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedVolumes.class);
+  private static final Duration OPENING_PATIENCE = Duration.ofSeconds(5);
 
   private final RoleParts parts;
   private final VolumeFiles files;
@@ -39,6 +43,9 @@ final class LoggedVolumes {
   private final VolumePaths paths;
   private final DeletedFiles deleted;
   private final Map<String, ServedVolume> served = new ConcurrentHashMap<>();
+
+  /** Volumes whose first opening after the start has neither succeeded nor failed yet. */
+  private final Set<String> opening = ConcurrentHashMap.newKeySet();
 
   private final ServingTroubles troubles = new ServingTroubles();
   private final PeriodicCheck upkeep;
@@ -59,14 +66,32 @@ final class LoggedVolumes {
     this.deleted = new DeletedFiles(parts, store, paths);
   }
 
-  /** Serves all volumes with such a state. If one fails, the others are served nevertheless. */
+  /**
+   * Opens all volumes that should be served, in parallel. One that fails does not affect the
+   * others. Waits briefly for them, so that the storage's first answers already say which ones
+   * work; a volume that takes longer is reported as still opening.
+   */
   void start() {
-    for (StorageVolume volume : store.all()) {
-      if (volume.state().isServed()) {
-        parts.time().fork("open " + volume.volume(), () -> serveIfReady(volume.volume()));
-      }
-    }
+    for (StorageVolume volume : store.all())
+      if (volume.state().isServed()) opening.add(volume.volume());
+    Gate opened = parts.time().gate();
+    for (String name : opening.stream().sorted().toList())
+      parts.time().fork("open " + name, () -> openAtStart(name, opened));
     upkeep.begin();
+    try {
+      if (!opening.isEmpty()) opened.await(OPENING_PATIENCE);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void openAtStart(String name, Gate opened) {
+    try {
+      serveIfReady(name);
+    } finally {
+      opening.remove(name);
+      if (opening.isEmpty()) opened.open();
+    }
   }
 
   /**
@@ -404,7 +429,12 @@ final class LoggedVolumes {
 
   /** The reason why the volume is not served or not backed up. */
   Optional<ReportedProblem> trouble(String volume) {
+    boolean isOpening = opening.contains(volume);
     ServedVolume one = served.get(volume);
+    if (one == null && isOpening)
+      return Optional.of(
+          new ReportedProblem(
+              ReportedProblem.Kind.OPENING, "it is still being opened after a restart"));
     if (one == null) return troubles.trouble(volume);
     Optional<ReportedProblem> gone = deleted.trouble(volume);
     if (gone.isPresent()) return gone;

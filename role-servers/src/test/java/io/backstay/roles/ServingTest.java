@@ -21,6 +21,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
@@ -96,7 +97,25 @@ class ServingTest {
     assertThat(started.log().orElseThrow().nbdUri()).isEqualTo("memory:vol0");
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0")))).isEqualTo(started);
     group.storage.dieAndStart();
-    assertThat(served().log()).isPresent();
+    assertThat(volume().log()).isPresent();
+  }
+
+  @Test
+  void aVolumeThatIsSlowToOpenIsNotReportedAsFine() throws Exception {
+    served();
+    String log = group.ownPlace().log();
+    Semaphore slowDisk = new Semaphore(0);
+    group.storage.die();
+    group.storage.disk.beforeEachOperation(operation -> {
+      if (operation.startsWith("open") && operation.contains(log))
+        slowDisk.acquireUninterruptibly();
+    });
+    group.storage.start();
+    assertThat(volume().trouble(ReportedProblem.Kind.OPENING)).isPresent();
+
+    slowDisk.release(1000);
+    while (volume().log().isEmpty()) TwinGroup.pause();
+    assertThat(volume().troubles()).isEmpty();
   }
 
   @Test

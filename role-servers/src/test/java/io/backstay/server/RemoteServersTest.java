@@ -44,6 +44,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -218,10 +219,13 @@ class RemoteServersTest {
     try (Channel asking = new MemoryNetwork(wire, WORKER).connect("a0:2");
         Channel answering = hostile.accept();
         RequestLine line = new RequestLine(asking, Time.system())) {
+      FutureTask<Reply> asked =
+          new FutureTask<>(() -> line.ask(new Command.Describe(), Duration.ofMinutes(1)));
+      Thread.ofVirtual().start(asked);
+      answering.receive().payload().close();
       answering.send(Frame.of(new Message.Part(Bytes.of(new byte[1]), false)));
 
-      assertThatThrownBy(() -> line.ask(new Command.Describe(), Duration.ofMinutes(1)))
-          .hasMessageContaining("unexpected Part");
+      assertThatThrownBy(asked::get).hasMessageContaining("unexpected Part");
     }
   }
 

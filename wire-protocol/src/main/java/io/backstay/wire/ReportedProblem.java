@@ -35,6 +35,8 @@ public record ReportedProblem(Kind kind, String found) {
     LOG_DISCARDED,
     /** No archive receives the log any more. */
     NOT_FOLLOWED,
+    /** After a start, the storage is still replaying the log or examining the devices. */
+    OPENING,
     /** The volume is not served for another reason. */
     NOT_SERVED,
 

@@ -200,6 +200,12 @@ public final class VolumeDiagnosis {
               server,
               trouble,
               Remedy.byHand("remove the cause; %s then serves the volume again".formatted(server)));
+      case OPENING ->
+          told(
+              Kind.STORAGE_NOT_SERVING,
+              server,
+              trouble,
+              Remedy.byHand("wait; %s then serves the volume".formatted(server)));
       case FILE_DELETED ->
           told(
               Kind.FILE_DELETED,

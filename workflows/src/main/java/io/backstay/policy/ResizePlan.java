@@ -134,7 +134,10 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
       throws RefusedException {
     boolean logged = record.kind() == VolumeKind.LOGGED;
     if (READY.contains(source.state()) && (!logged || source.log().isPresent())) return;
-    boolean opening = READY.contains(source.state()) && source.troubles().isEmpty();
+    boolean opening =
+        READY.contains(source.state())
+            && source.troubles().stream()
+                .allMatch(its -> its.kind() == ReportedProblem.Kind.OPENING);
     throw new RefusedException(
         Refusal.of(
                 opening ? RefusalCode.STARTING : RefusalCode.WRONG_STATE,

@@ -181,6 +181,15 @@ public final class Examination {
       found(Kind.LOG, storage, Condition.LOST, "%s does not know the volume".formatted(storage));
       return;
     }
+    Optional<ReportedProblem> opening = trouble(ReportedProblem.Kind.OPENING);
+    if (opening.isPresent()) {
+      found(
+          Kind.LOG,
+          storage,
+          Condition.AWAY,
+          "%s says: %s".formatted(storage, opening.get().found()));
+      return;
+    }
     Optional<Reply.LogFacts> log = facts.get().log();
     Optional<ReportedProblem> missing = trouble(ReportedProblem.Kind.WRITES_MISSING);
     boolean isShort = missing.isPresent();
