@@ -12,16 +12,22 @@ a0() { bs status | jq -r ".servers[] | select(.name == \"a0\") | .$1"; }
 
 heap_of_a0() { heaps | grep ' a0:'; }
 
+# timed_shell LABEL COMMAND: prints how long a shell command takes.
+timed_shell() {
+  took "$2"
+  printf '%-40s %8.2f s\n' "$1" "$seconds"
+}
+
 # restored VOLUME GID ROUND [OPTION...]: restores a point, and compares it with the model after that round.
 restored() {
   rm -f "$work/copy"
-  timed "restore gid $2 of $1${4:+ ${*:4}}" "$launcher restore $1 --gid $2 --to $work/copy $at ${*:4}"
+  timed_shell "restore gid $2 of $1${4:+ ${*:4}}" "$launcher restore $1 --gid $2 --to $work/copy $at ${*:4}"
   aged compare "$work/copy" "$3" || die 1 "gid $2 of $1 was restored with wrong data"
   rm -f "$work/copy"
 }
 
 # awaited TITLE CONDITION: times how long it takes until a shell command succeeds.
-awaited() { timed "$1" "until $2; do sleep 0.5; done"; }
+awaited() { timed_shell "$1" "until $2; do sleep 0.5; done"; }
 
 add_aged() {
   bs volume add "${aged_volumes[@]}" --kind logged --size "$size" --archive a0 >/dev/null
@@ -73,12 +79,12 @@ age() {
   questions "with $points points"
   for gid in $((last / 8)) $((last / 2)) $((last - 1)); do
     settle
-    timed "export gid $gid and read a block" \
+    timed_shell "export gid $gid and read a block" \
       "qemu-io -r -f raw -c 'read 0 4k' \"\$($launcher export $volume --gid $gid --name bench $at -o json | jq -r .nbdUri)\""
     bs export "$volume" --close bench >/dev/null
   done
   settle
-  timed "read the image and the diffs once" "tar -cf - -C $files --exclude index --exclude 'image-0.*' . | wc -c"
+  timed_shell "read the image and the diffs once" "tar -cf - -C $files --exclude index --exclude 'image-0.*' . | wc -c"
   settle
   restored "$volume" "$last" "$last"
   for volume in "${aged_volumes[@]}"; do
@@ -89,7 +95,7 @@ age() {
   sleep 65 # An idle archive empties its caches.
   heap_of_a0
   bs retain set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
-  timed "retention removes the oldest day" "$launcher retain $volume $at"
+  timed_shell "retention removes the oldest day" "$launcher retain $volume $at"
   restored "$volume" "$last" "$last"
   [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
   peaks
@@ -112,9 +118,9 @@ age_real() {
     done
     say "$(wc -l <"$work/rounds") points after $SECONDS s"
     read -r round gid < <(head -n "$first" "$work/rounds" | tail -n $((step * 6)) | shuf -n 1)
-    timed "wait for the archive" "$launcher snapshot take $volume $at"
-    timed "replicate" "$launcher replicate $volume --to a1 $at"
-    timed "retention" "$launcher retain $volume $at"
+    timed_shell "wait for the archive" "$launcher snapshot take $volume $at"
+    timed_shell "replicate" "$launcher replicate $volume --to a1 $at"
+    timed_shell "retention" "$launcher retain $volume $at"
     restored "$volume" "$gid" "$round" --archive a$((first / step % 2))
   done
   wait "$writer"

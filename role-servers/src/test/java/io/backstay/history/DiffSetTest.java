@@ -3,7 +3,7 @@ package io.backstay.history;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.chain.Diff;
-import io.backstay.chain.DiffChain;
+import io.backstay.chain.ReferenceChain;
 import io.backstay.chain.Snap;
 import io.backstay.points.TestDiffs;
 import io.backstay.twin.MemoryDisk;
@@ -64,10 +64,10 @@ class DiffSetTest {
       assertSelects(set.all().within(from, to), it -> it.fromGid() >= from && it.toGid() <= to);
       Snap base = new Snap(from, from + (random.nextBoolean() ? 0 : random.nextInt(30)));
       List<Diff> expected =
-          DiffChain.chainWithin(base, model.values().stream().map(KeptDiff::diff).toList(), to);
+          ReferenceChain.within(base, model.values().stream().map(KeptDiff::diff).toList(), to);
       Diffs chain = set.all().chain(base, to);
       assertThat(chain.stream().map(KeptDiff::diff).toList()).isEqualTo(expected);
-      assertThat(chain.reaches(base)).isEqualTo(DiffChain.apply(base, expected));
+      assertThat(chain.reaches(base)).isEqualTo(ReferenceChain.end(base, expected));
     }
   }
 

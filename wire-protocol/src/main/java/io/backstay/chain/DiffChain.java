@@ -1,10 +1,7 @@
 package io.backstay.chain;
 
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Computes which diffs lead from one state of a volume to another, with walb's rules.
@@ -63,13 +60,6 @@ public final class DiffChain {
     return diff.isClean() ? behind(diff.to().begin(), snap.end()) : diff.to();
   }
 
-  /** Applies all diffs in the order of the list. */
-  public static Snap apply(Snap snap, List<Diff> chain) {
-    Snap reached = snap;
-    for (Diff diff : chain) reached = apply(reached, diff);
-    return reached;
-  }
-
   private static Snap behind(long begin, long endBefore) {
     return new Snap(begin, Math.max(begin, endBefore));
   }
@@ -110,85 +100,5 @@ public final class DiffChain {
     Diff merged = run.getFirst();
     for (Diff diff : run.subList(1, run.size())) merged = merge(merged, diff);
     return merged;
-  }
-
-  /** The diffs that lead from a snapshot as far as these diffs lead, in order. */
-  public static List<Diff> chain(Snap base, Collection<Diff> diffs) {
-    return chainWithin(base, diffs, Long.MAX_VALUE);
-  }
-
-  /**
-   * Like {@link #chain}, but only with diffs that end at or before a gid. The chain may end
-   * earlier, if no diff ends exactly there.
-   */
-  public static List<Diff> chainWithin(Snap base, Collection<Diff> diffs, long gid) {
-    List<Diff> within = diffs.stream().filter(diff -> diff.to().begin() <= gid).toList();
-    Furthest furthest = Furthest.of(within);
-    List<Diff> chain = new ArrayList<>();
-    Snap reached = base;
-    while (true) {
-      Snap here = reached;
-      Optional<Diff> next = furthest.from(here.begin(), diff -> isApplicable(here, diff));
-      if (next.isEmpty()) return List.copyOf(chain);
-      chain.add(next.get());
-      reached = apply(here, next.get());
-    }
-  }
-
-  /**
-   * The diffs that lead from a snapshot to exactly a gid, in order. The list has no elements if the
-   * snapshot is already there. The result is empty if no diffs lead there. Use {@link #apply} to
-   * find out if the resulting state is clean.
-   */
-  public static Optional<List<Diff>> chainUpTo(Snap base, Collection<Diff> diffs, long gid) {
-    List<Diff> chain = chainWithin(base, diffs, gid);
-    return Optional.of(chain).filter(found -> apply(base, found).begin() == gid);
-  }
-
-  /**
-   * Like {@link #chainUpTo}, from an image to which diffs may just be applied. Then the gid cannot
-   * be before the end of that apply.
-   */
-  public static Optional<List<Diff>> chainUpTo(ImageState base, Collection<Diff> diffs, long gid) {
-    if (base.applying().isPresent() && gid < base.applying().get().begin()) return Optional.empty();
-    return chainUpTo(base.image(), diffs, gid);
-  }
-
-  /**
-   * Like {@link #chainUpTo}, but only if the resulting state is clean: exactly generation {@code
-   * gid}.
-   */
-  public static Optional<List<Diff>> cleanChainUpTo(
-      ImageState base, Collection<Diff> diffs, long gid) {
-    return chainUpTo(base, diffs, gid).filter(chain -> apply(base.image(), chain).isClean());
-  }
-
-  /**
-   * The diffs that must be applied before the image can be used again; none unless an apply was
-   * interrupted.
-   */
-  public static List<Diff> toFinishApplying(ImageState base, Collection<Diff> diffs) {
-    return base.applying()
-        .map(to -> chainWithin(base.image(), diffs, to.begin()))
-        .orElse(List.of());
-  }
-
-  /**
-   * Splits a chain into the longest runs that can each be merged into one diff without removing an
-   * explicit generation.
-   */
-  public static List<List<Diff>> mergeableRuns(List<Diff> chain) {
-    List<List<Diff>> runs = new ArrayList<>();
-    Diff merged = null;
-    for (Diff diff : chain) {
-      if (merged != null && canMerge(merged, diff)) {
-        merged = merge(merged, diff);
-        runs.getLast().add(diff);
-      } else {
-        merged = diff;
-        runs.add(new ArrayList<>(List.of(diff)));
-      }
-    }
-    return runs.stream().map(List::copyOf).toList();
   }
 }

@@ -97,8 +97,8 @@ class DiffChainPropertyTest {
       int begin = history.random.nextInt(history.newest);
       Snap base = new Snap(begin, begin + history.random.nextInt(history.newest - begin));
       int[] image = history.readDuring(base);
-      List<Diff> chain = DiffChain.chain(base, diffs);
-      assertThat(DiffChain.apply(base, chain))
+      List<Diff> chain = ReferenceChain.from(base, diffs);
+      assertThat(ReferenceChain.end(base, chain))
           .as("seed %d", seed)
           .isEqualTo(Snap.clean(history.newest));
       assertThat(history.applied(image, chain))
@@ -117,7 +117,7 @@ class DiffChainPropertyTest {
       Set<Long> reached = reached(base, diffs);
       assertThat(reached).as("seed %d", seed).contains((long) history.newest);
       for (long gid : reached) {
-        List<Diff> chain = DiffChain.cleanChainUpTo(ImageState.of(base), diffs, gid).orElseThrow();
+        List<Diff> chain = ReferenceChain.within(base, diffs, gid);
         assertThat(history.applied(image, chain))
             .as("seed %d, gid %d", seed, gid)
             .isEqualTo(history.at(gid));
@@ -128,7 +128,7 @@ class DiffChainPropertyTest {
   private static Set<Long> reached(Snap base, List<Diff> diffs) {
     return diffs.stream()
         .map(diff -> diff.to().begin())
-        .filter(gid -> DiffChain.cleanChainUpTo(ImageState.of(base), diffs, gid).isPresent())
+        .filter(gid -> ReferenceChain.reaches(base, diffs, gid))
         .collect(Collectors.toSet());
   }
 
@@ -137,8 +137,8 @@ class DiffChainPropertyTest {
     for (int seed = 0; seed < SEEDS; seed++) {
       History history = new History(seed);
       Snap base = Snap.clean(0);
-      List<Diff> chain = DiffChain.chain(base, history.diffs());
-      List<Diff> merged = DiffChain.mergeableRuns(chain).stream().map(DiffChain::merge).toList();
+      List<Diff> chain = ReferenceChain.from(base, history.diffs());
+      List<Diff> merged = merged(chain);
       Set<Long> after = reached(base, merged);
       assertThat(reached(base, chain)).as("seed %d", seed).containsAll(after);
       assertThat(after)
@@ -149,6 +149,16 @@ class DiffChainPropertyTest {
           .as("seed %d", seed)
           .isEqualTo(history.at(history.newest));
     }
+  }
+
+  /** Merges every diff that can be merged with the one before it. */
+  private static List<Diff> merged(List<Diff> chain) {
+    List<Diff> merged = new ArrayList<>();
+    for (Diff diff : chain) {
+      boolean joins = !merged.isEmpty() && DiffChain.canMerge(merged.getLast(), diff);
+      merged.add(joins ? DiffChain.merge(merged.removeLast(), diff) : diff);
+    }
+    return merged;
   }
 
   /** The gids at which the next diff must not be merged. */
@@ -166,12 +176,12 @@ class DiffChainPropertyTest {
       List<Diff> diffs = history.diffs();
       long gid = history.random.nextInt(history.newest + 1);
       Snap base = Snap.clean(0);
-      List<Diff> toApply = DiffChain.chainWithin(base, diffs, gid);
-      Snap reached = DiffChain.apply(base, toApply);
+      List<Diff> toApply = ReferenceChain.within(base, diffs, gid);
+      Snap reached = ReferenceChain.end(base, toApply);
       int[] image = history.applied(history.at(0), toApply);
       List<Diff> kept = new ArrayList<>(diffs);
       kept.removeIf(diff -> diff.to().begin() <= reached.begin());
-      List<Diff> rest = DiffChain.chain(reached, kept);
+      List<Diff> rest = ReferenceChain.from(reached, kept);
       assertThat(reached.begin()).as("seed %d", seed).isLessThanOrEqualTo(gid);
       assertThat(Arrays.equals(history.applied(image, rest), history.at(history.newest)))
           .as("seed %d", seed)
@@ -186,9 +196,9 @@ class DiffChainPropertyTest {
       List<Diff> diffs = history.diffs();
       List<Diff> otherwise = new ArrayList<>(diffs);
       Collections.shuffle(otherwise, new Random(~seed));
-      assertThat(DiffChain.chain(Snap.clean(0), otherwise))
+      assertThat(ReferenceChain.from(Snap.clean(0), otherwise))
           .as("seed %d", seed)
-          .isEqualTo(DiffChain.chain(Snap.clean(0), diffs));
+          .isEqualTo(ReferenceChain.from(Snap.clean(0), diffs));
     }
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.chain;
 import static io.backstay.chain.Notation.diff;
 import static io.backstay.chain.Notation.diffs;
 import static io.backstay.chain.Notation.snap;
-import static io.backstay.chain.Notation.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -86,72 +85,33 @@ class DiffChainTest {
   @Test
   void theChainTakesWhatLeadsFurthestAndStopsAtAHole() {
     assertThat(
-            DiffChain.chain(
+            ReferenceChain.from(
                 snap("|1|"), diffs("0-->1", "0-->3", "1-->2", "2-->4", "3-->4", "5-->6")))
         .containsExactly(diff("0-->3"), diff("3-->4"));
   }
 
   @Test
   void ofDiffsThatLeadEquallyFarTheShorterIsTaken() {
-    assertThat(DiffChain.chain(snap("|1|"), diffs("0-->3", "1-->3")))
+    assertThat(ReferenceChain.from(snap("|1|"), diffs("0-->3", "1-->3")))
         .containsExactly(diff("1-->3"));
   }
 
   @Test
   void aComparedDiffIsTakenAtItsBeginOnly() {
-    assertThat(DiffChain.chain(snap("|3|"), diffs("3-->8 C", "2-->5"))).hasSize(1);
-    assertThat(DiffChain.chain(snap("|2|"), diffs("3-->8 C", "2-->5")))
+    assertThat(ReferenceChain.from(snap("|3|"), diffs("3-->8 C", "2-->5"))).hasSize(1);
+    assertThat(ReferenceChain.from(snap("|2|"), diffs("3-->8 C", "2-->5")))
         .containsExactly(diff("2-->5"));
   }
 
   @ParameterizedTest
   @CsvSource({"5, true", "6, true", "7, true", "8, true", "3, false", "4, false", "9, false"})
   void aGidIsReachedWhereAChainEndsThere(long gid, boolean reached) {
-    assertThat(DiffChain.cleanChainUpTo(state("<|0,5|>"), HISTORY, gid).isPresent())
-        .isEqualTo(reached);
-  }
-
-  @Test
-  void aDirtyStateIsReachedButIsNoCleanOne() {
-    assertThat(DiffChain.chainUpTo(snap("|0,5|"), HISTORY, 2)).isPresent();
-    assertThat(DiffChain.cleanChainUpTo(state("<|0,5|>"), HISTORY, 2)).isEmpty();
+    assertThat(ReferenceChain.reaches(snap("|0,5|"), HISTORY, gid)).isEqualTo(reached);
   }
 
   @Test
   void aGidIsReachedAlsoWhereAMergedDiffLeadsBeyondIt() {
-    assertThat(DiffChain.chainUpTo(snap("|5|"), diffs("5-->6", "6-->7 M", "5-->7"), 6))
-        .hasValue(diffs("5-->6"));
-  }
-
-  @ParameterizedTest
-  @CsvSource({"5, false", "6, false", "7, true", "8, true"})
-  void whileAnApplyIsNotDoneNothingBeforeItsEndIsReached(long gid, boolean reached) {
-    assertThat(DiffChain.cleanChainUpTo(state("<|5|-->|7|>"), HISTORY, gid).isPresent())
-        .isEqualTo(reached);
-  }
-
-  @Test
-  void whileDiffsOfAnApplyAreMissingItsEndIsNotReached() {
-    assertThat(DiffChain.cleanChainUpTo(state("<|5|-->|7|>"), diffs("5-->6"), 7)).isEmpty();
-  }
-
-  @Test
-  void aCleanImageNeedsNoDiff() {
-    assertThat(DiffChain.cleanChainUpTo(state("<|8|>"), HISTORY, 8)).hasValue(List.of());
-    assertThat(DiffChain.cleanChainUpTo(state("<|8,9|>"), HISTORY, 8)).isEmpty();
-  }
-
-  @Test
-  void whatAnApplyThatBeganNeedsIsKnown() {
-    assertThat(DiffChain.toFinishApplying(state("<|5|-->|7|>"), HISTORY))
-        .containsExactly(diff("5-->6"), diff("6-->7 M"));
-    assertThat(DiffChain.toFinishApplying(state("<|5|>"), HISTORY)).isEmpty();
-  }
-
-  @Test
-  void aChainIsCutIntoRunsAtGidsThatWereAskedFor() {
-    assertThat(DiffChain.mergeableRuns(HISTORY))
-        .containsExactly(HISTORY.subList(0, 3), HISTORY.subList(3, 6));
-    assertThat(DiffChain.mergeableRuns(List.of())).isEmpty();
+    assertThat(ReferenceChain.within(snap("|5|"), diffs("5-->6", "6-->7 M", "5-->7"), 6))
+        .isEqualTo(diffs("5-->6"));
   }
 }

@@ -46,13 +46,4 @@ final class Notation {
   static List<Diff> diffs(String... texts) {
     return Stream.of(texts).map(Notation::diff).toList();
   }
-
-  static ImageState state(String text) {
-    String inside = text.substring(1, text.length() - 1);
-    int arrow = inside.indexOf("-->");
-    return arrow < 0
-        ? ImageState.of(snap(inside))
-        : new ImageState(
-            snap(inside.substring(0, arrow)), Optional.of(snap(inside.substring(arrow + 3))));
-  }
 }

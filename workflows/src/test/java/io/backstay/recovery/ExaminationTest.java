@@ -218,6 +218,16 @@ class ExaminationTest {
     assertThat(found()).isEmpty();
   }
 
+  @Test
+  void theLogOfAVolumeThatIsStillOpeningIsNotCalledFine() {
+    Optional<ReportedProblem.Kind> opening = Optional.of(ReportedProblem.Kind.OPENING);
+    say("s0", Optional.empty(), opening, Optional.empty(), Optional.empty());
+    assertThat(found()).containsOnlyKeys("LOG s0 AWAY");
+    assertThat(diagnosis().said())
+        .extracting(Problem::kind)
+        .containsExactly(Problem.Kind.STORAGE_NOT_SERVING);
+  }
+
   /** The archive learns only with the next change that nothing was written since. */
   @Test
   void anArchiveThatWasFilledJustNowIsNotBehindWithoutNewWrites() {

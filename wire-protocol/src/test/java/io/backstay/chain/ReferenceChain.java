@@ -1,0 +1,47 @@
+package io.backstay.chain;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The rule of maximum progress, written as simply as possible. The archive's index must choose the
+ * same chains.
+ */
+public final class ReferenceChain {
+  private ReferenceChain() {}
+
+  /** The diffs that lead as far as possible from a snapshot, in order. */
+  static List<Diff> from(Snap base, Collection<Diff> diffs) {
+    return within(base, diffs, Long.MAX_VALUE);
+  }
+
+  /** The chain of those diffs that end at or before a gid. It may end earlier. */
+  public static List<Diff> within(Snap base, Collection<Diff> diffs, long gid) {
+    List<Diff> chain = new ArrayList<>();
+    Snap reached = base;
+    while (true) {
+      Snap here = reached;
+      Optional<Diff> next =
+          diffs.stream()
+              .filter(diff -> diff.to().begin() <= gid && DiffChain.isApplicable(here, diff))
+              .min(DiffChain.PROGRESS);
+      if (next.isEmpty()) return chain;
+      chain.add(next.get());
+      reached = DiffChain.apply(here, next.get());
+    }
+  }
+
+  /** The state after applying the diffs in order. */
+  public static Snap end(Snap base, List<Diff> chain) {
+    Snap reached = base;
+    for (Diff diff : chain) reached = DiffChain.apply(reached, diff);
+    return reached;
+  }
+
+  /** Whether the diffs lead to exactly generation {@code gid}. */
+  static boolean reaches(Snap base, Collection<Diff> diffs, long gid) {
+    return end(base, within(base, diffs, gid)).equals(Snap.clean(gid));
+  }
+}
