@@ -88,7 +88,7 @@ final class ChildRuns<R> {
     List<Promise<Void>> lanes = new ArrayList<>();
     for (int i = 0; i < Turns.AT_ONCE_DEFAULT; i++)
       lanes.add(Async.procedure(() -> runAll(plan, left)));
-    Promise.allOf(lanes).get();
+    awaitAll(lanes);
   }
 
   private void runAll(ForEachPlan plan, Deque<Each> left) {

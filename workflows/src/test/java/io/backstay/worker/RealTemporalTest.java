@@ -10,6 +10,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.ForEachVolume;
@@ -273,6 +274,26 @@ class RealTemporalTest {
   }
 
   @Test
+  void aCancelledDrainEndsOnlyAfterItsChildrenHaveStopped() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "drain")) {
+      group.servers.protectLogged("log0", 4);
+      group.servers.addArchive("a1");
+      group.servers.holdStill();
+      RunKey run = group.runs.start(Scenario.DRAIN.input()).run();
+      group.until(() -> group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));
+      temporal("drain", "workflow", "cancel", "-w", run.workflowId());
+
+      assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
+      String history = temporal("drain", "workflow", "show", "-w", run.workflowId()).text();
+      assertThat(history.lines().filter(line -> line.contains("ChildWorkflowExecutionCanceled")))
+          .as(history)
+          .hasSize(2);
+      assertThat(group.servers.isSteady()).isTrue();
+    }
+  }
+
+  @Extra
+  @Test
   void aWorkerWaitsForATemporalThatIsNotThereYet(@TempDir Path own) throws Exception {
     try (TemporalProcess mine =
         TemporalProcess.start(TemporalProcess.binary().orElseThrow(), own)) {
@@ -289,6 +310,7 @@ class RealTemporalTest {
   }
 
   /** As on a machine with forty threads for two processors; the SDK's own limit is 5 s. */
+  @Extra
   @Test
   void aTemporalThatTakesLongToAnswerIsWaitedFor() throws Exception {
     try (Runs late = Runs.connect(temporal.access(), "shared", "shared", Time.system());
