@@ -26,8 +26,8 @@ restored() {
   rm -f "$work/copy"
 }
 
-# awaited TITLE CONDITION: times how long it takes until a shell command succeeds.
-awaited() { timed_shell "$1" "until $2; do sleep 0.5; done"; }
+# awaited TITLE CONDITION [PAUSE]: times how long it takes until a shell command succeeds. It is tried every PAUSE (5) seconds.
+awaited() { timed_shell "$1" "until $2; do sleep ${3:-5}; done"; }
 
 add_aged() {
   bs volume add "${aged_volumes[@]}" --kind logged --size "$size" --archive a0 >/dev/null
@@ -74,7 +74,7 @@ age() {
 
   settle
   kill -9 "$started"
-  awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at"
+  awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at" 0
   started=$(a0 pid)
   questions "with $points points"
   for gid in $((last / 8)) $((last / 2)) $((last - 1)); do
@@ -84,7 +84,9 @@ age() {
     bs export "$volume" --close bench >/dev/null
   done
   settle
-  timed_shell "read the image and the diffs once" "tar -cf - -C $files --exclude index --exclude 'image-0.*' . | wc -c"
+  # The newest point is made of the second image and the last nine tenths of the diffs.
+  timed_shell "read the image and the diffs once" \
+    "{ echo $files/image-000001.raw; find $files/diffs -maxdepth 1 -type f | awk -F '[-.]' '\$(NF - 1) > $((points / 10))'; } | xargs cat | wc -c"
   settle
   restored "$volume" "$last" "$last"
   for volume in "${aged_volumes[@]}"; do
