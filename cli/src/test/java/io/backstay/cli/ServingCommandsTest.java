@@ -10,6 +10,7 @@ import io.backstay.group.GroupFile;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -97,6 +98,7 @@ class ServingCommandsTest {
   }
 
   /** Rule K5. */
+  @Extra
   @Test
   void aClientGetsACertificateForItsVolumesAlone() throws Exception {
     add("vol4", "--size", "16M");
@@ -190,6 +192,7 @@ class ServingCommandsTest {
   }
 
   /** Rules L1 and L9. */
+  @Extra
   @Test
   void aVolumeGrowsUnderAClientAndKeepsWhatIsWrittenBehindItsOldEnd() throws Exception {
     add("vol2", "--size", "16M");
@@ -283,6 +286,7 @@ class ServingCommandsTest {
   }
 
   /** Rule U13: the points, the data and the backup of the log. */
+  @Extra
   @Test
   void aClearedVolumeIsServedAgainWithItsData() throws Exception {
     add("vol13", "--size", "8M");

@@ -179,6 +179,7 @@ class UpAndDownTest {
     assertThat(after).isEqualTo(before);
   }
 
+  @Extra
   @Test
   @Order(10)
   void aCatalogWhoseDirectoryIsLostIsNotBegunAnew() throws Exception {
@@ -245,6 +246,7 @@ class UpAndDownTest {
   }
 
   /** Rule K8: the old supervisor did not know the new server. */
+  @Extra
   @Test
   @Order(8)
   void aGroupThatRunsGetsAnotherProxyAndKeepsItAlive() throws Exception {

@@ -16,6 +16,7 @@ import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
+import io.backstay.twin.Extra;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -92,6 +93,7 @@ class GroupFilesTest {
     }
   }
 
+  @Extra
   @Test
   void eachFileThatIsLostEmptyZeroedOrHalfComesBackFromTheArchives() throws Exception {
     Map<String, String> before = content();

@@ -3,6 +3,7 @@ package io.backstay.launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.launcher.Script.Outcome;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class NoexecTest {
   @TempDir Path directory;
 
+  @Extra
   @Test
   void systemCallsWorkWhereTemporaryFilesMayNotBeExecuted() throws IOException {
     Path launcher = Path.of(System.getProperty("backstay.launcher", "/nonexistent/backstay"));

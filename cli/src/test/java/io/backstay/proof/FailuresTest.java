@@ -151,6 +151,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
+  @Extra
   @Test
   void aFinishedAddVolumeThatIsResetComesToTheSameResultRuleK3() throws Exception {
     Volume volume = add();
@@ -266,6 +267,7 @@ class FailuresTest {
     assertRestores(volume);
   }
 
+  @Extra
   @Test
   void aSourceThatBecameShorterIsRefusedWithBothSizes() throws Exception {
     Volume volume = add();
@@ -280,6 +282,7 @@ class FailuresTest {
         .contains(Long.toString(SIZE / 2));
   }
 
+  @Extra
   @Test
   void badInputFromTheTemporalCommandLineEndsInAClearFailureRuleF3() throws Exception {
     assertFails("not valid", "FullBackup", "{\"volum\":\"vol0\"}");
@@ -297,6 +300,7 @@ class FailuresTest {
     assertThat(answer.out() + answer.err()).containsIgnoringCase(word);
   }
 
+  @Extra
   @Test
   void aBackupStartedByTheTemporalCommandLineIsLikeAnyOther() throws Exception {
     Volume volume = add();

@@ -126,6 +126,7 @@ class StrangersTest {
    * Even with the program and all addresses, but without a key, nobody can connect: Temporal's
    * tasks would run as root.
    */
+  @Extra
   @Test
   void anotherUserOfThisMachineReachesNothingAtTemporalRuleU1() throws Exception {
     Assumptions.assumeTrue(System.getProperty("user.name").equals("root"), "not root");
@@ -177,6 +178,7 @@ class StrangersTest {
     throw new AssertionError("status shows no archive");
   }
 
+  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void whoeverAsksWithTheCertificateOfAnotherGroupIsAnsweredNothingRuleK5() throws Exception {

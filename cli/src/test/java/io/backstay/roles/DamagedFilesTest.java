@@ -12,10 +12,12 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
 import io.backstay.seam.Directory;
 import io.backstay.twin.FileDamage;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
 import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
@@ -235,7 +237,14 @@ class DamagedFilesTest {
           its.done(its.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
       case Step.Run(HashBackup.Input run) -> {
         TwinGroup.Server to = its.server(run.archive() == null ? "a0" : run.archive());
-        its.done(its.group.storage, new Work.HashBackup(to.self.name(), to.address, 0));
+        var work = new Work.HashBackup(to.self.name(), to.address, 0);
+        var sent = (WorkResult.BackedUp) its.done(its.group.storage, work).result().orElseThrow();
+        // As the workflow does, wait for the log that makes the point restorable.
+        LoggedSource.await(() ->
+            FailingGroup.facts(to)
+                .flatMap(Reply.VolumeFacts::newest)
+                .filter(point -> point.gid() >= sent.gid())
+                .isPresent());
       }
       case Step.Run(FullBackup.Input run) -> {
         its.backUp(run.archive() == null ? "a0" : run.archive());

@@ -121,11 +121,12 @@ final class FailingGroup implements AutoCloseable {
     done(group.storage, new Work.FullBackup(archive, server(archive).address, 0));
   }
 
-  void done(TwinGroup.Server server, Work work) throws Exception {
+  OperationReport done(TwinGroup.Server server, Work work) throws Exception {
     String operation = "run%d/%s".formatted(runs, server.self.name());
     server.start(operation, runs++, work);
     OperationReport report = server.await(operation);
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+    return report;
   }
 
   /** Makes a cut that contains a write. */

@@ -145,7 +145,7 @@ final class SegmentFiles {
 
   /**
    * Deletes the files that were unused at the last call and still are. The delay is for requests
-   * that still work with an earlier list. For one thread at a time.
+   * that still work with an earlier list. Must not be called concurrently.
    *
    * @param used asked after the files were listed, so that it includes those written meanwhile
    */

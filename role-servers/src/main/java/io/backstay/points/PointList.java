@@ -91,7 +91,7 @@ final class PointList {
   }
 
   /**
-   * The points as a list for one thread, which keeps the range that was used last.
+   * The points as a list. It caches the range that was used last, so it is not thread-safe.
    *
    * @param hidden sorted indexes of the points to leave out
    */

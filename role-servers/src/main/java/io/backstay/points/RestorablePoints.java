@@ -85,7 +85,7 @@ public final class RestorablePoints {
     return chains;
   }
 
-  /** The points that users see, oldest first. For one thread. */
+  /** The points that users see, oldest first. The list is not thread-safe. */
   public List<Point> points() {
     return all.view(deleted);
   }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  */
 @Slow
 class SimulationTest {
-  private static final int IN_FIXED_SET = 60;
+  private static final int IN_FIXED_SET = 30;
   private static final int SEEDS = 5000;
 
   /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */

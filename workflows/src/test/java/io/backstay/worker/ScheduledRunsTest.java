@@ -9,6 +9,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
 import io.backstay.model.VolumeKind;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.temporal.client.schedules.ScheduleActionResult;
 import io.temporal.client.schedules.ScheduleClient;
@@ -123,6 +124,7 @@ class ScheduledRunsTest {
   }
 
   /** The answer also has its outcome, and the time of the next run. */
+  @Extra
   @Test
   void afterAnOutageOneMissedRunIsMadeUp() throws Exception {
     group.startWorker();

@@ -9,6 +9,7 @@ import io.backstay.model.DailyWindow;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.temporal.api.workflowservice.v1.DescribeScheduleResponse;
 import io.temporal.api.workflowservice.v1.ListScheduleMatchingTimesRequest;
@@ -62,6 +63,7 @@ class SchedulesTest {
    * By rule S1 and rule P14, the catalog has the schedules. A pause in the web UI is permanent, and
    * after Temporal loses its database, all schedules are created again.
    */
+  @Extra
   @Test
   void schedulesOutliveTemporalsDatabase() throws Exception {
     Optional<Path> binary = TemporalProcess.binary();

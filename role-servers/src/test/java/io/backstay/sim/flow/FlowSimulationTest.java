@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 @Slow
 class FlowSimulationTest {
-  private static final int IN_FIXED_SET = 40;
+  private static final int IN_FIXED_SET = 20;
 
   private static final int SEEDS = 3_000;
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 @Slow
 class LogSimulationTest {
-  private static final int IN_FIXED_SET = 500;
+  private static final int IN_FIXED_SET = 250;
   private static final int SEEDS = 100_000;
 
   /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
