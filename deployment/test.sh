@@ -57,7 +57,7 @@ count_results() {
 
 # Prints the test classes that took longest, from the reports newer than file $1.
 show_slowest() {
-  echo "the slowest test classes (two run at a time):"
+  echo "the slowest test classes (several run at a time):"
   reports_since "$1" | sed -nE 's/.*<testsuite .* name="io\.backstay\.([^"]+)" time="([0-9]+)[^"]*".*/\2 \1/p' | sort -rn |
     awk -v shown="$slowest_shown" 'NR <= shown { printf "%6d s  %s\n", $1, $2 }'
 }

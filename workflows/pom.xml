@@ -12,6 +12,11 @@
   <name>Backstay workflows</name>
   <description>Temporal workflows, policies and the worker.</description>
 
+  <properties>
+    <!-- Its tests mostly wait for Temporal's timers. -->
+    <backstay.test.forks>3</backstay.test.forks>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.backstay</groupId>

@@ -197,11 +197,11 @@ public final class ServerCalls {
     return ask(catalogServer(), find, Reply.Granted.class).grant();
   }
 
-  /** The catalog's server name. */
   public List<ScheduleRecord> schedules() {
     return ask(catalogServer(), new Command.ListSchedules(), Reply.Schedules.class).schedules();
   }
 
+  /** The catalog's server name. */
   String catalogServer() {
     return catalog().servers(Role.CATALOG).stream()
         .map(ServerRecord::name)

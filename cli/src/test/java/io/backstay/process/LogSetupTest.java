@@ -10,6 +10,7 @@ import ch.qos.logback.core.Appender;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.twin.Extra;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.concurrent.RejectedExecutionException;
@@ -69,6 +70,7 @@ class LogSetupTest {
   }
 
   /** Rule G10. */
+  @Extra
   @Test
   void aFloodOfMessagesLeavesFourFilesOfEightMiB(@TempDir Path directory) {
     Appender<ILoggingEvent> log = LogSetup.rolling(context, directory.resolve("a0.log").toString());

@@ -8,7 +8,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
-import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -33,7 +32,7 @@ import org.junit.jupiter.api.parallel.ResourceLockTarget;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT)
 @ResourceLock(value = FailuresTest.TEMPORAL, mode = READ, target = ResourceLockTarget.CHILDREN)
-@Slow
+@Extra
 class FailuresTest {
   /** Files and servers that all tests need. One test removes them from the others. */
   static final String TEMPORAL = "Temporal of the group of FailuresTest";
@@ -95,7 +94,6 @@ class FailuresTest {
     Volumes.assertRestores(group, volume.name, volume.source);
   }
 
-  @Extra
   @Test
   void twoStartsWithTheSameInputAreOneRunAndAnotherInputIsRefusedRuleK2() throws Exception {
     Volume volume = add();
@@ -115,7 +113,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aTerminatedRunIsSupersededAndWhatIsDurableIsAdoptedRuleK2() throws Exception {
     Volume volume = add();
@@ -134,7 +131,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aRunThatIsResetGoesOnWithItsOperationRuleK3() throws Exception {
     Volume volume = add();
@@ -151,7 +147,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aFinishedAddVolumeThatIsResetComesToTheSameResultRuleK3() throws Exception {
     Volume volume = add();
@@ -169,7 +164,6 @@ class FailuresTest {
   }
 
   /** Twenty seconds in CI, two minutes with {@code --long}. */
-  @Extra
   @Test
   @ResourceLock(value = TEMPORAL, mode = READ_WRITE)
   void theTransferGoesOnWhileTemporalIsAwayRuleK3() throws Exception {
@@ -193,7 +187,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsWhatIsDurableRuleK3()
       throws Exception {
@@ -216,7 +209,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aCancelledRestoreLeavesBothServersSteadyAndHoldsNothingRuleX10() throws Exception {
     Volume volume = add();
@@ -248,7 +240,6 @@ class FailuresTest {
     group.succeed("point", "delete", volume.name, "--gid", gid, "--yes");
   }
 
-  @Extra
   @Test
   void aSourceThatIsWrittenDuringTheBackupMakesNoPointRuleL10() throws Exception {
     Volume volume = add();
@@ -267,7 +258,6 @@ class FailuresTest {
     assertRestores(volume);
   }
 
-  @Extra
   @Test
   void aSourceThatBecameShorterIsRefusedWithBothSizes() throws Exception {
     Volume volume = add();
@@ -282,7 +272,6 @@ class FailuresTest {
         .contains(Long.toString(SIZE / 2));
   }
 
-  @Extra
   @Test
   void badInputFromTheTemporalCommandLineEndsInAClearFailureRuleF3() throws Exception {
     assertFails("not valid", "FullBackup", "{\"volum\":\"vol0\"}");
@@ -300,7 +289,6 @@ class FailuresTest {
     assertThat(answer.out() + answer.err()).containsIgnoringCase(word);
   }
 
-  @Extra
   @Test
   void aBackupStartedByTheTemporalCommandLineIsLikeAnyOther() throws Exception {
     Volume volume = add();

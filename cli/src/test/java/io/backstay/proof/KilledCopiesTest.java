@@ -7,9 +7,9 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.harness.WrittenVolume;
 import io.backstay.model.RefusalCode;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
-import io.backstay.twin.Slow;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -38,13 +38,11 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves one after the other
-@Slow
+@Extra
 class KilledCopiesTest {
   private static final int MEBIBYTES = 24;
   private static final int CHANGED_MEBIBYTES = 12;
   private static final String RATE = "6MiB/s";
-  private static final List<List<Object>> IN_FIXED_SET =
-      List.of(List.of("hash", "a0", 30), List.of("replicate", "a1", 30));
   private static final int LOOKS_MAX = 100;
   private static final List<String> PARTIES = List.of("s0", "a0", "a1", "p0", "w0", "temporal");
 
@@ -75,7 +73,7 @@ class KilledCopiesTest {
         for (String operation : List.of("hash", "replicate"))
           kills.add(Arguments.of(operation, party, percent));
     }
-    return Sample.of(kills, 0, kill -> IN_FIXED_SET.contains(List.of(kill.get()))).stream();
+    return Sample.of(kills, 0).stream();
   }
 
   /** Writes new bytes to this number of MiB. */

@@ -11,7 +11,6 @@ import io.backstay.proof.ContinuousVolume.Restored;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
-import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -42,7 +41,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
 @Timeout(value = 4, unit = TimeUnit.MINUTES)
-@Slow
+@Extra
 class PointsProofTest {
   private static final int SOME_POINTS = 4;
   private static final int MOMENTS = 3;
@@ -73,7 +72,6 @@ class PointsProofTest {
   }
 
   /** Rule M4. */
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void anyMomentIsRestoredByItsTimeAndANamedOneByItsLabel() throws Exception {
@@ -117,7 +115,6 @@ class PointsProofTest {
   }
 
   /** Rule P13. */
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveIsComparedWithTheSourceWhileAClientWrites() throws Exception {
@@ -169,7 +166,6 @@ class PointsProofTest {
     assertThat(answer.exit()).as("%s", answer).isZero();
   }
 
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aWritableExportHasItsOwnBytesAlsoAfterItsArchiveDiedAndLeavesThePointAsItIs()
@@ -211,7 +207,6 @@ class PointsProofTest {
   /**
    * Rules X9, P19: a damaged byte is reported and never returned, and the other archive heals it.
    */
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aRottenDiffIsRefusedAndNamedAndTheOtherArchiveRestores() throws Exception {
@@ -255,7 +250,6 @@ class PointsProofTest {
   }
 
   /** Rule X3: a foreign file never counts as a diff, and is never deleted. */
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void whatDoesNotBelongAmongTheDiffsIsLeftAloneAndNamed() throws Exception {
@@ -283,7 +277,6 @@ class PointsProofTest {
   }
 
   /** Rule X4 with an independent client: the backup has the state of the volume at its end. */
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aVolumeIsBackedUpWhileFioWritesToIt() throws Exception {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
@@ -17,6 +18,9 @@ import org.junit.jupiter.api.Assumptions;
  */
 final class RealHosts implements AutoCloseable {
   private static final List<String> PROGRAMS = List.of("debootstrap", "systemd-nspawn", "nft");
+
+  /** All hosts share one network, so tests take turns. */
+  private static final Semaphore NETWORK = new Semaphore(1);
 
   private final Path script;
   private final Path launcher;
@@ -57,8 +61,14 @@ final class RealHosts implements AutoCloseable {
     Assumptions.assumeTrue(can, "root, Temporal, " + PROGRAMS);
     Path root = Path.of(System.getProperty("backstay.root", "..")).toAbsolutePath().normalize();
     RealHosts all = new RealHosts(root, scratch, seeBuild);
-    all.succeed(Stream.concat(Stream.of("up"), Stream.of(hosts)).toArray(String[]::new));
-    return all;
+    NETWORK.acquire();
+    try {
+      all.succeed(Stream.concat(Stream.of("up"), Stream.of(hosts)).toArray(String[]::new));
+      return all;
+    } catch (IOException | InterruptedException | AssertionError e) {
+      all.close();
+      throw e;
+    }
   }
 
   private static boolean isInstalled(String program) {
@@ -159,7 +169,11 @@ final class RealHosts implements AutoCloseable {
 
   @Override
   public void close() throws IOException, InterruptedException {
-    if (made.isPresent()) Files.deleteIfExists(made.get());
-    succeed("down");
+    try {
+      if (made.isPresent()) Files.deleteIfExists(made.get());
+      succeed("down");
+    } finally {
+      NETWORK.release();
+    }
   }
 }

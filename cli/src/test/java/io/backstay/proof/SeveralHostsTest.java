@@ -7,8 +7,11 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A group on two hosts, from the first command to the loss of the first host. */
+@Execution(ExecutionMode.CONCURRENT)
 @Slow
 class SeveralHostsTest {
   @TempDir private Path scratch;

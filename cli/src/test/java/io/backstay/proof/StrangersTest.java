@@ -10,7 +10,6 @@ import io.backstay.group.Layout;
 import io.backstay.group.Setup;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -36,7 +35,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT)
-@Slow
+@Extra
 class StrangersTest {
   private static final int MEBIBYTES = 16;
 
@@ -70,7 +69,6 @@ class StrangersTest {
     return other;
   }
 
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveOfAnotherGroupGetsNothingRuleK1() throws Exception {
@@ -78,7 +76,6 @@ class StrangersTest {
     assertRefused("vol0", config, "certificate");
   }
 
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void aServerWithTheCertificateOfAnotherIsNotTheArchiveRuleK5() throws Exception {
@@ -126,7 +123,6 @@ class StrangersTest {
    * Even with the program and all addresses, but without a key, nobody can connect: Temporal's
    * tasks would run as root.
    */
-  @Extra
   @Test
   void anotherUserOfThisMachineReachesNothingAtTemporalRuleU1() throws Exception {
     Assumptions.assumeTrue(System.getProperty("user.name").equals("root"), "not root");
@@ -178,7 +174,6 @@ class StrangersTest {
     throw new AssertionError("status shows no archive");
   }
 
-  @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void whoeverAsksWithTheCertificateOfAnotherGroupIsAnsweredNothingRuleK5() throws Exception {

@@ -16,6 +16,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
+import io.backstay.twin.Extra;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -57,6 +58,7 @@ class LostCatalogTest {
   }
 
   /** By rule J5. A server that comes back from a rehearsal has the highest revision. */
+  @Extra
   @Test
   void theNewestCopyIsOfTheHistoryThatMostServersKnow() throws Exception {
     Files.writeString(kept.resolve("snapshot-0000000004"), "damaged");

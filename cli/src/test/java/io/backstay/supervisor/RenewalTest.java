@@ -11,6 +11,7 @@ import io.backstay.group.Setup;
 import io.backstay.pki.FixedTime;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -74,6 +75,7 @@ class RenewalTest {
     return end(layout.certificates().resolve("s0.crt"));
   }
 
+  @Extra
   @Test
   void everyCertificateIsRenewedOnTheDayAfterHalfOfItsLife() throws Exception {
     Instant first = endOfStorage();

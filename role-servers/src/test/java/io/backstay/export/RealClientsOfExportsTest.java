@@ -18,6 +18,7 @@ import io.backstay.nbd.WriteCache;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Time;
 import io.backstay.server.CrashGuard;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -231,6 +232,7 @@ class RealClientsOfExportsTest {
     return said;
   }
 
+  @Extra
   @Test
   void aFileSystemIsMadeOnAnExportAndIsWholeInTheNextProcess() throws Exception {
     NbdTools.need("nbdfuse", "fusermount3", "mkfs.ext4", "e2fsck", "nbdcopy");

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.diff.DiffDraft;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Extra;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Slow;
@@ -79,6 +80,7 @@ class DiffStoreTest extends DiffsOnDisk {
     }
   }
 
+  @Extra
   @Test
   void afterACrashBeforeAnyDiskOperationWhatWasToldIsThere() throws IOException {
     for (boolean power : List.of(true, false)) {

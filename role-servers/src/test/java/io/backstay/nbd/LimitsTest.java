@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -207,6 +208,7 @@ class LimitsTest {
     }
   }
 
+  @Extra
   @Test
   void whoTakesNoAnswersIsCutWhenItsMemoryIsWaitedFor() throws Exception {
     serve(64 * MIB, MIB, 100);

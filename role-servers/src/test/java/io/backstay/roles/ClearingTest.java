@@ -15,6 +15,7 @@ import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Reply;
@@ -181,6 +182,7 @@ class ClearingTest {
   }
 
   /** The process is killed before the first operation on its disk, before the second, and so on. */
+  @Extra
   @Test
   void whereverTheStorageDiesTheDataStay() throws Exception {
     int at = 0;

@@ -10,6 +10,7 @@ import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -113,6 +114,7 @@ class ContinuousBackupTest {
   }
 
   /** Rule X5. */
+  @Extra
   @Test
   void aLogThatIsGivenUpDuringABackupMakesItBeginAgainAndKeepWhatIsStillRight() throws Exception {
     source.fill();

@@ -14,8 +14,8 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
+import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -255,8 +255,8 @@ class DeletedVolumesTest {
   // ---- crashes
 
   /** The process is killed before the first operation on its disk, before the second, and so on. */
+  @Extra
   @Test
-  @Slow
   void whereverTheArchiveDiesNothingIsLost() throws Exception {
     int at = 0;
     boolean died = true;

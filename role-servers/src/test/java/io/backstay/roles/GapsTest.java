@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Shipping;
 import io.backstay.seam.Directory;
+import io.backstay.twin.Extra;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import java.nio.charset.StandardCharsets;
@@ -67,6 +68,7 @@ class GapsTest extends TornLog {
   }
 
   /** Once, the later diffs waited for it for ever. */
+  @Extra
   @Test
   void aDiffThatTheProxyCanNeverRead() throws Exception {
     group.wire.partition("p0", "a0", new Random(1));

@@ -14,6 +14,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Extra;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
@@ -31,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -39,6 +41,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class PlainHashBackupTest {
   private static final int BYTES = 6 * MIB + 8192 + 512;
+  private static final int HOURS_IN_YEAR = 8760;
   private static final int BLOCK = 64 << 10;
   private static final String IMAGE = "/state/volumes/vol0/image-000000.raw";
 
@@ -111,21 +114,45 @@ class PlainHashBackupTest {
   /** Checks that there are exactly these gids, each with the data of its moment. */
   private void assertPoints(TwinGroup.Server archive, Long... gids) throws Exception {
     assertThat(points(archive)).extracting(Point::gid).containsExactly(gids);
-    for (long gid : gids) {
-      String path = "/restore/%d-%d".formatted(gid, ++epoch);
-      done(
-          archive,
-          "restore",
-          new Work.Restore(
-              gid,
-              archive.node,
-              Optional.empty(),
-              path,
-              Work.Overwrite.ONLY_EMPTY,
-              0,
-              Optional.empty()));
-      assertThat(TwinGroup.read(archive.disk, path)).as("gid %d", gid).isEqualTo(history.get(gid));
+    for (long gid : gids) assertRestored(archive, gid);
+  }
+
+  private void assertRestored(TwinGroup.Server archive, long gid) throws Exception {
+    String path = "/restore/%d-%d".formatted(gid, ++epoch);
+    done(
+        archive,
+        "restore",
+        new Work.Restore(
+            gid,
+            archive.node,
+            Optional.empty(),
+            path,
+            Work.Overwrite.ONLY_EMPTY,
+            0,
+            Optional.empty()));
+    assertThat(TwinGroup.read(archive.disk, path)).as("gid %d", gid).isEqualTo(history.get(gid));
+  }
+
+  /** The disk of a virtual machine whose points are never removed. */
+  @Extra
+  @Test
+  @Timeout(value = 20, unit = TimeUnit.MINUTES)
+  void aYearOfHourlyBackupsIsRestoredAfterARestart() throws Exception {
+    group.start();
+    content = group.addVolume(MIB, 1);
+    full();
+    for (int hour = 1; hour <= HOURS_IN_YEAR; hour++) {
+      change(random.nextInt(MIB / 4096) * 4096, 4096);
+      WorkResult.BackedUp done = hashed();
+      if (hour % 876 == 0) kept(done);
     }
+    group.archive.dieAndStart();
+    LoggedSource.await(() ->
+        group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes())
+                instanceof Reply.Volumes all
+            && all.volumes().getFirst().newest().isPresent());
+    assertThat(history).hasSize(11);
+    for (long gid : history.keySet()) assertRestored(group.archive, gid);
   }
 
   @Test
