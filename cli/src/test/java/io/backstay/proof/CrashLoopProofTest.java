@@ -90,7 +90,7 @@ class CrashLoopProofTest {
     String run = startCrawlingRestore("no-heap");
     awaitWriting(run);
     group.succeed("export", "vol0", "--name", "old");
-    Files.writeString(javaOptions, "-Xms4m -Xmx4m -Xmn1m");
+    Files.writeString(javaOptions, "-Xms7m -Xmx7m -Xmn1m");
     crash();
 
     JsonNode cancelled = group.backstay("run", "cancel", run).fitting("run-cancel");

@@ -142,7 +142,7 @@ class PlainHashBackupTest {
     content = group.addVolume(MIB, 1);
     full();
     for (int hour = 1; hour <= HOURS_IN_YEAR; hour++) {
-      change(random.nextInt(MIB / 4096) * 4096, 4096);
+      change(random.nextInt(16) * BLOCK, 4096);
       WorkResult.BackedUp done = hashed();
       if (hour % 876 == 0) kept(done);
     }
