@@ -196,12 +196,22 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   }
 
   public static void await(String what, BooleanSupplier condition) {
+    await(what, WAIT_MAX, ASK_EVERY, condition);
+  }
+
+  /** For work that takes minutes, and that frequent questions would slow down. */
+  public static void awaitLong(String what, BooleanSupplier condition) {
+    await(what, Duration.ofMinutes(30), Duration.ofSeconds(2), condition);
+  }
+
+  private static void await(
+      String what, Duration limit, Duration pause, BooleanSupplier condition) {
     long begun = System.nanoTime();
     while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - begun > WAIT_MAX.toNanos())
+      if (System.nanoTime() - begun > limit.toNanos())
         throw new AssertionError("not in time: " + what);
       try {
-        Time.system().sleep(ASK_EVERY);
+        Time.system().sleep(pause);
       } catch (InterruptedException e) {
         throw new AssertionError(e);
       }

@@ -62,13 +62,13 @@ class AgedGroupTest {
     Age.generate(group.directory(), VOLUME, aged);
     group = launch();
     archive = group.pid("a0");
-    LiveGroup.await(
+    LiveGroup.awaitLong(
         "the index", () -> group.backstay("point", "list", VOLUME, "--last", "1").exit() == 0);
   }
 
   /** The group begins a hash backup by itself, because no archive receives the volume's log. */
   private void awaitProtected() {
-    LiveGroup.await(
+    LiveGroup.awaitLong(
         "continuous backup",
         () ->
             group

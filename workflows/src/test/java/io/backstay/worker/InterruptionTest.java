@@ -14,19 +14,16 @@ import io.backstay.workflow.Restore;
 import io.backstay.workflow.RunInput;
 import io.temporal.testing.TestWorkflowEnvironment;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.AfterAll;
+import java.util.stream.Gatherers;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -46,13 +43,8 @@ class InterruptionTest {
           "undelete-terminate-BEFORE-7",
           "undelete-terminate-AFTER-7");
 
+  /** With more trials in parallel, Temporal's test server would miss its own deadlines. */
   private static final int AT_ONCE = 40;
-  private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
-
-  @AfterAll
-  static void close() {
-    TEMPORAL.close();
-  }
 
   /** Before a call reaches its server, or after the server acted and before its reply arrives. */
   private enum Moment {
@@ -66,10 +58,10 @@ class InterruptionTest {
     final String name;
     final TestGroup group;
 
-    Attempt(Scenario scenario, String name) {
+    Attempt(TestWorkflowEnvironment temporal, Scenario scenario, String name) {
       this.scenario = scenario;
       this.name = name;
-      this.group = TestGroup.beside(TEMPORAL, name);
+      this.group = TestGroup.beside(temporal, name);
     }
 
     void interruptAt(int call, Moment moment, Interruption what) {
@@ -144,9 +136,9 @@ class InterruptionTest {
     }
   }
 
-  /** The calls of an undisturbed run. The tests of this class run at the same time. */
-  private int callsOf(Scenario scenario, String how) throws Exception {
-    try (Attempt attempt = new Attempt(scenario, "%s-%s-undisturbed".formatted(scenario, how))) {
+  /** The number of calls in an undisturbed run. */
+  private static int callsOf(TestWorkflowEnvironment temporal, Scenario scenario) throws Exception {
+    try (Attempt attempt = new Attempt(temporal, scenario, scenario + "-undisturbed")) {
       attempt.group.startWorker();
       attempt.assertDone(attempt.run());
       return attempt.group.servers.calls();
@@ -158,45 +150,56 @@ class InterruptionTest {
     void of(Attempt attempt, int call, Moment moment) throws Exception;
   }
 
-  /** Tries calls and moments of each scenario in parallel, because they mostly wait. */
-  private void tryEverywhere(List<Scenario> scenarios, String how, Trial trial) throws Exception {
-    Map<String, Callable<Void>> trials = new LinkedHashMap<>();
-    for (Scenario scenario : scenarios) {
-      int calls = callsOf(scenario, how);
-      for (int call = 1; call <= calls; call++) {
-        for (Moment moment : Moment.values()) {
-          int at = call;
-          String name = "%s-%s-%s-%d".formatted(scenario, how, moment, call);
-          trials.put(name, () -> tryOnce(scenario, name, trial, at, moment));
-        }
+  /** The place in a run at which it is interrupted. */
+  private record Place(Scenario scenario, int call, Moment moment) {
+    String name(String how) {
+      return "%s-%s-%s-%d".formatted(scenario, how, moment, call);
+    }
+  }
+
+  private static List<Place> places(List<Scenario> scenarios) throws Exception {
+    List<Place> places = new ArrayList<>();
+    try (TestWorkflowEnvironment temporal = TestGroup.newTemporal()) {
+      for (Scenario scenario : scenarios) {
+        int calls = callsOf(temporal, scenario);
+        for (int call = 1; call <= calls; call++)
+          for (Moment moment : Moment.values()) places.add(new Place(scenario, call, moment));
       }
     }
-    List<String> chosen = Sample.of(List.copyOf(trials.keySet()), IN_FIXED_SET, PINNED::contains);
+    return places;
+  }
+
+  private static void tryEverywhere(List<Scenario> scenarios, String how, Trial trial)
+      throws Exception {
+    List<Place> chosen =
+        Sample.of(places(scenarios), IN_FIXED_SET, place -> PINNED.contains(place.name(how)));
     List<Throwable> failures = new ArrayList<>();
-    for (List<Callable<Void>> some : portions(chosen.stream().map(trials::get).toList())) {
-      try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-        for (Future<Void> done : threads.invokeAll(some)) {
-          if (done.state() == Future.State.FAILED) failures.add(done.exceptionNow());
-        }
-      }
-    }
+    for (List<Place> some : chosen.stream().gather(Gatherers.windowFixed(AT_ONCE)).toList())
+      failures.addAll(tryTogether(some, how, trial));
     assertThat(failures).as("of %d trials", chosen.size()).isEmpty();
   }
 
-  /** With more in parallel, Temporal's test server would miss its own deadlines. */
-  private static List<List<Callable<Void>>> portions(List<Callable<Void>> all) {
-    List<List<Callable<Void>>> portions = new ArrayList<>();
-    for (int i = 0; i < all.size(); i += AT_ONCE)
-      portions.add(all.subList(i, Math.min(i + AT_ONCE, all.size())));
-    return portions;
-  }
-
-  private static Void tryOnce(Scenario scenario, String name, Trial trial, int call, Moment moment)
-      throws Exception {
-    try (Attempt attempt = new Attempt(scenario, name)) {
-      trial.of(attempt, call, moment);
+  /**
+   * Runs trials in parallel, because they mostly wait, and returns their failures. They get a new
+   * test server, because it becomes slower with each timer that it has ever had.
+   */
+  private static List<Throwable> tryTogether(List<Place> places, String how, Trial trial) {
+    List<Future<?>> tried = new ArrayList<>();
+    try (TestWorkflowEnvironment temporal = TestGroup.newTemporal();
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Place place : places)
+        tried.add(
+            threads.submit(() -> {
+              try (Attempt attempt = new Attempt(temporal, place.scenario, place.name(how))) {
+                trial.of(attempt, place.call, place.moment);
+              }
+              return null;
+            }));
     }
-    return null;
+    return tried.stream()
+        .filter(one -> one.state() == Future.State.FAILED)
+        .map(Future::exceptionNow)
+        .toList();
   }
 
   /** Rule K3: the next worker attaches to running operations; nothing is done twice. */
