@@ -110,7 +110,7 @@ class ServingTest {
       if (operation.startsWith("open") && operation.contains(log))
         slowDisk.acquireUninterruptibly();
     });
-    group.storage.start();
+    group.storage.startWithoutWaiting();
     assertThat(volume().trouble(ReportedProblem.Kind.OPENING)).isPresent();
 
     slowDisk.release(1000);

@@ -45,6 +45,7 @@ import io.backstay.wire.Network;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -144,7 +145,23 @@ final class TwinGroup implements AfterEachCallback {
       this.address = name + ":1";
     }
 
+    /** With a fast clock, a storage may answer before it has opened its volumes. */
     void start() throws IOException, InterruptedException {
+      startWithoutWaiting();
+      while (self.role() == Role.STORAGE && isOpening()) pause();
+    }
+
+    private boolean isOpening() throws IOException, InterruptedException {
+      try {
+        return ((Reply.Volumes) service.answer(WORKER, new Command.ListVolumes()))
+            .volumes().stream()
+                .anyMatch(one -> one.trouble(ReportedProblem.Kind.OPENING).isPresent());
+      } catch (RefusedException e) {
+        throw new AssertionError(e);
+      }
+    }
+
+    void startWithoutWaiting() throws IOException, InterruptedException {
       network = new MemoryNetwork(wire, self);
       time = new MortalTime(clock);
       ServerConfig config = TwinParts.config(self, node, address, volumeRoots);

@@ -8,6 +8,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -19,10 +20,17 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /** The Temporal server of deployment/temporal in a separate process, and its command line. */
 final class TemporalProcess implements AutoCloseable {
+  private static final int PORT_MIN = 61_000;
+  private static final int PORTS = 4500;
+
+  /** Test processes that run at the same time begin at different ports. */
+  private static final AtomicLong NEXT_PORT = new AtomicLong(ProcessHandle.current().pid() * 97);
+
   private final Path binary;
   private final Path directory;
   private final int port;
@@ -52,9 +60,18 @@ final class TemporalProcess implements AutoCloseable {
     return server;
   }
 
+  /**
+   * A port above the range that Linux gives to outgoing connections. Otherwise one of them could
+   * take it while the server is restarted.
+   */
   private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
+    for (int tries = 1; ; tries++) {
+      int port = PORT_MIN + (int) (NEXT_PORT.getAndIncrement() % PORTS);
+      try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+        return port;
+      } catch (BindException e) {
+        if (tries == PORTS) throw e;
+      }
     }
   }
 
