@@ -183,6 +183,7 @@ class UpAndDownTest {
   @Test
   @Order(10)
   void aCatalogWhoseDirectoryIsLostIsNotBegunAnew() throws Exception {
+    group.up();
     assertThat(group.backstay("down").fitting("down").path("stillRunning")).isEmpty();
     Path kept = group.layout().serverDirectory("c0").resolve("catalog");
     Path aside = directory.resolve("aside");
@@ -250,6 +251,7 @@ class UpAndDownTest {
   @Test
   @Order(8)
   void aGroupThatRunsGetsAnotherProxyAndKeepsItAlive() throws Exception {
+    group.up();
     TreeMap<String, Long> before = pids();
     JsonNode status = group.up("--proxies", "2");
     assertThat(LiveGroup.state(status, "p1")).isEqualTo("UP");

@@ -6,10 +6,13 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
+import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.Time;
+import io.backstay.twin.MemoryNetwork;
 import io.backstay.wire.Command;
+import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import java.io.IOException;
@@ -89,7 +92,10 @@ public final class Execution {
   /** The same for what only an operator may do. */
   public <T extends Reply> T askAsOperator(String server, Command command, Class<T> type)
       throws IOException, RefusedException, InterruptedException {
-    Reply reply = group.operators().call(server, command);
+    // A connection of its own: a shared one would stay locked if this worker is killed meanwhile.
+    Peer self = new Peer(GroupKeys.GROUP, "operator", Role.OPERATOR);
+    Reply reply =
+        group.remote(self, new MemoryNetwork(group.wire(), self), time).call(server, command);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     return type.cast(reply);
   }
