@@ -12,12 +12,6 @@ a0() { bs status | jq -r ".servers[] | select(.name == \"a0\") | .$1"; }
 
 heap_of_a0() { heaps | grep ' a0:'; }
 
-# timed_shell LABEL COMMAND: prints how long a shell command takes.
-timed_shell() {
-  took "$2"
-  printf '%-40s %8.2f s\n' "$1" "$seconds"
-}
-
 # restored VOLUME GID ROUND [OPTION...]: restores a point, and compares it with the model after that round.
 restored() {
   rm -f "$work/copy"

@@ -253,10 +253,9 @@ many() {
   fio --ioengine=nbd --thread --size=16M --rw=randwrite --bs=4k --rate_iops=5 --time_based --runtime=1d "${jobs[@]}" >/dev/null &
   writer=$!
   bs schedule add bench --run backup --volumes '*' --every 365d >/dev/null
-  took "$launcher schedule trigger bench $at
+  timed_shell "scheduled full backup of all" "$launcher schedule trigger bench $at
     until $launcher schedule list $at -o json | jq -e '.[0].outcome // \"running\" | . != \"running\"'; do sleep 10; done
     $launcher schedule list $at -o json | jq -e '.[0].outcome | debug == \"completed\"'"
-  printf '%-40s %8.2f s\n' "scheduled full backup of all" "$seconds"
   for i in status "status -o json" doctor check; do contender "backstay $i" "$launcher $i $at" true; done
   settle() { :; } # These commands are measured as people use them, with a warm cache.
   race "$volumes volumes, $logged of them being written"
@@ -280,11 +279,14 @@ thin_change() {
   qemu-io -f raw -d unmap -c "write -q -z -u $((size / 64)) 1M" "$1"
 }
 
-# timed LABEL WORD...: prints how long a command of Backstay takes.
-timed() {
-  took "$launcher ${*:2} --dir $work/group"
+# timed_shell LABEL COMMAND: prints how long a shell command takes.
+timed_shell() {
+  took "$2"
   printf '%-40s %8.2f s\n' "$1" "$seconds"
 }
+
+# timed LABEL WORD...: the same for a command of Backstay.
+timed() { timed_shell "$1" "$launcher ${*:2} --dir $work/group"; }
 
 # thin_jobs VOLUME: what is the same for both kinds. $work/source has the data that the volume should have.
 thin_jobs() {

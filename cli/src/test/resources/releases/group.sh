@@ -75,7 +75,8 @@ prove() {
   backstay volume set vol0 --device /var/lib/disk.img # unpacked, so another file
   backstay backup hash vol0
   backstay host upgrade --finish
-  backstay retain set log0 --keep-last 10 --keep-daily 7 # as doctor advises for a policy without a schedule
+  [[ $(backstay -o json doctor || true) == *'"retention-unscheduled"'* ]]
+  backstay retain set log0 --keep-last 10 --keep-daily 7 # as doctor advises
   local tries=0
   until backstay doctor; do ((++tries < 60)); done
 }

@@ -5,7 +5,6 @@ import io.backstay.wire.Cbor;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -51,10 +50,11 @@ public final class Output {
   /** Prints a list page by page, so that it may be longer than fits into memory. */
   public final class Pages<T> {
     private final Function<List<T>, String> table;
-    private Optional<String> head = Optional.empty();
+    private String heading = "";
+    private boolean empty = true;
 
     /**
-     * @param table its first line is left out if it is that of the page before
+     * @param table formats a page. Its first line is the heading, which is printed when it changes
      */
     public Pages(Function<List<T>, String> table) {
       this.table = table;
@@ -65,14 +65,15 @@ public final class Output {
       switch (format) {
         case TEXT -> {
           String[] text = table.apply(page).split("\\R", 2);
-          if (!head.equals(Optional.of(text[0]))) print(text[0]);
+          if (!heading.equals(text[0])) print(text[0]);
           if (text.length > 1) print(text[1]);
-          head = Optional.of(text[0]);
+          heading = text[0];
         }
         case JSON -> {
-          String array = pretty(page);
-          out.print((head.isEmpty() ? "[" : ",") + array.substring(1, array.length() - 2));
-          head = Optional.of("");
+          for (T value : page) {
+            out.print((empty ? "[ " : ", ") + pretty(value));
+            empty = false;
+          }
         }
         case JSONL -> page.forEach(value -> out.println(line(value)));
       }
@@ -82,7 +83,7 @@ public final class Output {
      * @param note for people, after the table
      */
     public void end(String note) {
-      if (format == OutputFormat.JSON) out.println(" ]");
+      if (format == OutputFormat.JSON) out.println(empty ? "[ ]" : " ]");
       if (format == OutputFormat.TEXT) print(note);
       out.flush();
     }

@@ -338,15 +338,18 @@ public final class VolumeHistories implements VolumeDiffs {
         of(volume)
             .all()
             .lasts()
-            .filter(kept ->
-                kept.session().number() > session.number()
-                    || kept.session().uuid().equals(session.uuid()))
+            .filter(
+                kept ->
+                    kept.session().number() > session.number()
+                        || kept.session().uuid().equals(session.uuid()))
             .map(KeptDiff::end);
     boolean isOther = hasOther(volume, session);
     Stream<Cut> begins =
         images(volume).stream()
-            .filter(cut ->
-                cut.session() > session.number() || cut.session() == session.number() && !isOther);
+            .filter(
+                cut ->
+                    cut.session() > session.number()
+                        || cut.session() == session.number() && !isOther);
     return Stream.concat(ends, begins)
         .max(Comparator.comparingInt(Cut::session).thenComparingLong(Cut::gid));
   }
@@ -425,16 +428,20 @@ public final class VolumeHistories implements VolumeDiffs {
     }
   }
 
-  /** Closes the diffs, because the volume's files are about to get another name. */
+  /**
+   * Drops the cached history of a volume before its directory is renamed.
+   *
+   * @throws StillOpening while a background thread reads the directory. That thread uses its path,
+   *     so after the rename it would read the files of the next volume with this name
+   */
   public void release(String volume) throws StillOpening {
     try (var _ = opening.hold()) {
-      // The thread that opens them would continue in whatever directory gets their name.
       if (openings.containsKey(volume)) throw new StillOpening(volume);
       renamed(volume);
     }
   }
 
-  /** Forgets diffs that somebody opened between {@link #release} and the change of their name. */
+  /** Drops the history again, in case it was opened between {@link #release} and the rename. */
   public void renamed(String volume) {
     try (var _ = opening.hold()) {
       openings.remove(volume);

@@ -44,7 +44,7 @@ final class LoggedVolumes {
   private final DeletedFiles deleted;
   private final Map<String, ServedVolume> served = new ConcurrentHashMap<>();
 
-  /** Volumes whose first opening after the start has neither succeeded nor failed yet. */
+  /** Volumes that are still being opened after the storage started. */
   private final Set<String> opening = ConcurrentHashMap.newKeySet();
 
   private final ServingTroubles troubles = new ServingTroubles();

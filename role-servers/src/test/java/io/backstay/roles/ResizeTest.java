@@ -80,12 +80,6 @@ class ResizeTest {
         .getFirst();
   }
 
-  private Reply.VolumeFacts served() throws Exception {
-    Reply.VolumeFacts facts = facts(group.storage);
-    while (facts.log().isEmpty() && facts.troubles().isEmpty()) facts = facts(group.storage);
-    return facts;
-  }
-
   private void lengthenSource(long bytes) throws Exception {
     try (BlockDevice device = group.storage.disk.devices().openWritable(SOURCE)) {
       device.extend(bytes);
@@ -198,13 +192,12 @@ class ResizeTest {
   @Test
   void aLoggedVolumeWhoseFileIsTheStoragesGrowsWhileItIsServed() throws Exception {
     addLogged();
-    served();
     resized(group.storage, "r1", 2, logged(2, 3 * MIB));
-    assertThat(served().sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
     assertThat(group.storage.disk.devices().examine(logged(1, MIB).device()).sizeBytes())
         .isEqualTo(3 * MIB);
     group.storage.dieAndStart();
-    assertThat(served().sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
     assertThat(refusal(group.storage, "r2/x", 3, logged(3, 2 * MIB)))
         .isEqualTo(RefusalCode.WOULD_SHRINK);
   }
@@ -213,25 +206,24 @@ class ResizeTest {
   @Test
   void aStorageThatDiesWhileAVolumeGrowsFinishesIt() throws Exception {
     addLogged();
-    served();
     AtomicBoolean died = new AtomicBoolean();
-    group.storage.disk.beforeEachOperation(operation -> {
-      if (!operation.startsWith("extend")) return;
-      group.storage.disk.beforeEachOperation(_ -> {});
-      group.storage.disk.processDeath();
-      died.set(true);
-    });
+    group.storage.disk.beforeEachOperation(
+        operation -> {
+          if (!operation.startsWith("extend")) return;
+          group.storage.disk.beforeEachOperation(_ -> {});
+          group.storage.disk.processDeath();
+          died.set(true);
+        });
     group.storage.start("r1/s0", 2, TwinGroup.resize(logged(2, 3 * MIB)));
     while (!died.get()) Thread.onSpinWait();
     group.storage.dieAndStart();
     assertThat(group.storage.await("r1/s0").state()).isEqualTo(State.DONE);
-    assertThat(served().sizeBytes()).isEqualTo(3 * MIB);
+    assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
   }
 
   @Test
   void aVolumeThatIsNotServedDoesNotGrow() throws Exception {
     addLogged();
-    served();
     group.storage.service.answer(
         new Peer("g", "operator", Role.OPERATOR), new Command.StopVolume("vol0"));
     assertThat(refusal(group.storage, "r1/x", 2, logged(2, 3 * MIB)))

@@ -68,12 +68,6 @@ class ServingTest {
     return ((Reply.Volumes) reply).volumes().getFirst();
   }
 
-  private Reply.VolumeFacts served() throws Exception {
-    Reply.VolumeFacts facts = volume();
-    while (facts.log().isEmpty() && facts.troubles().isEmpty()) facts = volume();
-    return facts;
-  }
-
   private RefusalCode refusal(Peer peer, Command command) {
     RefusedException[] found = new RefusedException[1];
     assertThatThrownBy(() -> ask(peer, command))
@@ -83,7 +77,7 @@ class ServingTest {
 
   @Test
   void aVolumeThatWasStoppedStaysSoUntilItIsStarted() throws Exception {
-    assertThat(served().state()).isEqualTo("SYNC_READY");
+    assertThat(volume().state()).isEqualTo("SYNC_READY");
     Reply.VolumeFacts stopped = one(ask(OPERATOR, new Command.StopVolume("vol0")));
     assertThat(stopped.state()).isEqualTo("STOPPED");
     assertThat(stopped.log()).isEmpty();
@@ -102,14 +96,14 @@ class ServingTest {
 
   @Test
   void aVolumeThatIsSlowToOpenIsNotReportedAsFine() throws Exception {
-    served();
     String log = group.ownPlace().log();
     Semaphore slowDisk = new Semaphore(0);
     group.storage.die();
-    group.storage.disk.beforeEachOperation(operation -> {
-      if (operation.startsWith("open") && operation.contains(log))
-        slowDisk.acquireUninterruptibly();
-    });
+    group.storage.disk.beforeEachOperation(
+        operation -> {
+          if (operation.startsWith("open") && operation.contains(log))
+            slowDisk.acquireUninterruptibly();
+        });
     group.storage.startWithoutWaiting();
     assertThat(volume().trouble(ReportedProblem.Kind.OPENING)).isPresent();
 
@@ -132,7 +126,6 @@ class ServingTest {
   /** Rule M2. */
   @Test
   void inALocalSessionSnapshotsAreRefused() throws Exception {
-    served();
     assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.of("x"))))
         .isEqualTo(RefusalCode.NOT_PROTECTED);
   }
@@ -140,7 +133,6 @@ class ServingTest {
   /** Rule M2: a repeated command does not reset the log again. */
   @Test
   void aResetBeginsTheNextSessionOnce() throws Exception {
-    served();
     Command reset = new Command.ResetVolume("vol0", 0);
     for (int i = 0; i < 2; i++) {
       Reply.LogFacts log = one(ask(OPERATOR, reset)).log().orElseThrow();
@@ -152,14 +144,13 @@ class ServingTest {
   /** Rule L2. */
   @Test
   void aVolumeWithoutItsTailIsServedWhenTheLossIsAccepted() throws Exception {
-    served();
     Directory own = group.storage.disk.directory("/state/volumes/vol0");
     String state = new String(own.read("log-state"), StandardCharsets.UTF_8);
     Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
     assertThat(tail.find()).isTrue();
     group.storage.disk.sharedMemories().delete(tail.group(1));
     group.storage.dieAndStart();
-    assertThat(served().trouble(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
+    assertThat(volume().trouble(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0"))).log()).isEmpty();
     assertThat(one(ask(OPERATOR, new Command.AcceptLoss("vol0"))).log()).isPresent();
     assertThat(volume().troubles()).isEmpty();
@@ -168,7 +159,6 @@ class ServingTest {
   /** Rule K5: a worker may not send commands that make clients wait or discard data. */
   @Test
   void onlyAnOperatorChangesHowAVolumeIsServed() throws Exception {
-    served();
     for (Command command :
         List.of(
             new Command.StopVolume("vol0"),
@@ -181,7 +171,7 @@ class ServingTest {
 
   @Test
   void theLogsOfServedVolumesAreMeasured() throws Exception {
-    Reply.LogFacts log = served().log().orElseThrow();
+    Reply.LogFacts log = volume().log().orElseThrow();
     assertThat(log.capacityBytes()).isGreaterThan(14L << 20);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     group.storage.service.measure(registry);

@@ -145,7 +145,10 @@ final class TwinGroup implements AfterEachCallback {
       this.address = name + ":1";
     }
 
-    /** With a fast clock, a storage may answer before it has opened its volumes. */
+    /**
+     * Starts the server, and waits until a storage has opened its volumes. The storage's own wait
+     * for them ends too soon with the fast clock of these tests.
+     */
     void start() throws IOException, InterruptedException {
       startWithoutWaiting();
       while (self.role() == Role.STORAGE && isOpening()) pause();

@@ -89,10 +89,10 @@ public final class Execution {
     return type.cast(reply);
   }
 
-  /** The same for what only an operator may do. */
+  /** Sends a command with an operator's identity, for commands that workers may not send. */
   public <T extends Reply> T askAsOperator(String server, Command command, Class<T> type)
       throws IOException, RefusedException, InterruptedException {
-    // A connection of its own: a shared one would stay locked if this worker is killed meanwhile.
+    // Each call opens a connection: a shared one would stay locked if this worker were killed.
     Peer self = new Peer(GroupKeys.GROUP, "operator", Role.OPERATOR);
     Reply reply =
         group.remote(self, new MemoryNetwork(group.wire(), self), time).call(server, command);

@@ -17,7 +17,7 @@ public final class ReferenceChain {
     return within(base, diffs, Long.MAX_VALUE);
   }
 
-  /** The chain of those diffs that end at or before a gid. It may end earlier. */
+  /** The diffs that lead as far as possible from a snapshot without passing a gid, in order. */
   public static List<Diff> within(Snap base, Collection<Diff> diffs, long gid) {
     List<Diff> chain = new ArrayList<>();
     Snap reached = base;

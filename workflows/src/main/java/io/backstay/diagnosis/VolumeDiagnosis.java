@@ -74,8 +74,9 @@ public final class VolumeDiagnosis {
     return evidence.heard().keySet().stream()
         .flatMap(server -> evidence.at(server).flatMap(Reply.VolumeFacts::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
-        .anyMatch(one ->
-            one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
+        .anyMatch(
+            one ->
+                one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
   }
 
   /** Converts a way for a copy to a remedy. */
@@ -132,9 +133,10 @@ public final class VolumeDiagnosis {
       boolean isTreated =
           one.getValue() != Condition.AWAY
               && problems.stream()
-                  .anyMatch(other ->
-                      !steps.isEmpty() && other.remedy().steps().equals(steps)
-                          || problem.kind() == Kind.HALF_WAY && other.kind() == Kind.HALF_WAY);
+                  .anyMatch(
+                      other ->
+                          !steps.isEmpty() && other.remedy().steps().equals(steps)
+                              || problem.kind() == Kind.HALF_WAY && other.kind() == Kind.HALF_WAY);
       if (!isTreated) problems.add(problem);
     }
     return problems;
@@ -205,7 +207,9 @@ public final class VolumeDiagnosis {
               Kind.STORAGE_NOT_SERVING,
               server,
               trouble,
-              Remedy.byHand("wait; %s then serves the volume".formatted(server)));
+              Remedy.byHand(
+                  "wait until %s has replayed the log. If that takes more than a few minutes, check that the disks of the volume's data and log respond"
+                      .formatted(server)));
       case FILE_DELETED ->
           told(
               Kind.FILE_DELETED,
@@ -296,16 +300,19 @@ public final class VolumeDiagnosis {
     return record.copiesBut(archive).stream()
         .filter(it -> newest(it) > newest(archive))
         .findFirst()
-        .map(from ->
-            Remedy.harmless(
-                Way.REPLICATE,
-                new Step.Run(
-                    new Replicate.Input(
-                        volume, archive, record().unlessPrimary(from), null, null))))
-        .orElseGet(() ->
-            Remedy.harmless(
-                Way.HASH_BACKUP,
-                new Step.Run(new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
+        .map(
+            from ->
+                Remedy.harmless(
+                    Way.REPLICATE,
+                    new Step.Run(
+                        new Replicate.Input(
+                            volume, archive, record().unlessPrimary(from), null, null))))
+        .orElseGet(
+            () ->
+                Remedy.harmless(
+                    Way.HASH_BACKUP,
+                    new Step.Run(
+                        new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
   }
 
   /** The damaged data of that archive that new points need, in words. */
@@ -355,16 +362,18 @@ public final class VolumeDiagnosis {
         .map(Reply.VolumeFacts::retention)
         .filter(its -> its.policy().isPresent())
         .filter(its -> new RetentionSchedules(schedules).of(record, archive, its).isEmpty())
-        .map(its ->
-            new Problem(
-                Kind.RETENTION_UNSCHEDULED,
-                Subject.volumeAt(record.volume(), archive),
-                "%s has a retention policy, but no schedule applies it, so old points are never removed"
-                    .formatted(archive),
-                Remedy.byHand(
-                    "check that you still want this policy: with --dry-run, the command lists what it would remove",
-                    new Step.Run(
-                        new SetRetention.Input(record.volume(), archive, its.policy().get())))));
+        .map(
+            its ->
+                new Problem(
+                    Kind.RETENTION_UNSCHEDULED,
+                    Subject.volumeAt(record.volume(), archive),
+                    "%s has a retention policy, but no schedule applies it, so old points are never removed"
+                        .formatted(archive),
+                    Remedy.byHand(
+                        "check that you still want this policy: with --dry-run, the command lists what it would remove",
+                        new Step.Run(
+                            new SetRetention.Input(
+                                record.volume(), archive, its.policy().get())))));
   }
 
   private Problem together(Placement.Together found) {
