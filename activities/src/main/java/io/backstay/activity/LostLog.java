@@ -1,6 +1,7 @@
 package io.backstay.activity;
 
 import io.backstay.activity.PointActivities.Awaited;
+import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Role;
@@ -82,11 +83,12 @@ final class LostLog {
    */
   private boolean isImageComing() {
     return !point.archives().stream()
-        .allMatch(archive ->
-            facts(archive)
-                .flatMap(Reply.VolumeFacts::chain)
-                .filter(chain -> !chain.imageComing())
-                .isPresent());
+        .allMatch(
+            archive ->
+                facts(archive)
+                    .flatMap(Reply.VolumeFacts::chain)
+                    .filter(chain -> !chain.imageComing())
+                    .isPresent());
   }
 
   private boolean isOnItsWay(Reply.LogFacts log) {
@@ -113,12 +115,38 @@ final class LostLog {
   }
 
   private Refusal refusal(Reply.LogFacts log) {
-    return Refusal.of(
-            RefusalCode.NEVER_RESTORABLE,
-            "gid %d of %s can never become restorable".formatted(point.gid(), point.volume()))
-        .attempted("wait until %s can restore it".formatted(String.join(" or ", point.archives())))
-        .found(found(log) + ", and no proxy has it")
-        .next("backstay backup full " + point.volume());
+    Refusal never =
+        Refusal.of(
+                RefusalCode.NEVER_RESTORABLE,
+                "gid %d of %s can never become restorable".formatted(point.gid(), point.volume()))
+            .attempted(
+                "wait until %s can restore it".formatted(String.join(" or ", point.archives())));
+    return laterGid()
+        .map(
+            gid ->
+                never
+                    .found(
+                        "it lies in a gap that a backup has closed since; gid %d is restorable"
+                            .formatted(gid))
+                    .next("backstay snapshot take " + point.volume()))
+        .orElseGet(
+            () ->
+                never
+                    .found(found(log) + ", and no proxy has it")
+                    .next("backstay backup full " + point.volume()));
+  }
+
+  /** The newest point of an archive that has passed the gid. */
+  private Optional<Long> laterGid() {
+    return calls
+        .askThoseThere(
+            point.archives(), new Command.ListVolumes(point.volume()), Reply.Volumes.class)
+        .values()
+        .stream()
+        .flatMap(all -> all.find(point.volume()).flatMap(Reply.VolumeFacts::newest).stream())
+        .map(Point::gid)
+        .filter(gid -> gid > point.gid())
+        .max(Long::compare);
   }
 
   private String found(Reply.LogFacts log) {

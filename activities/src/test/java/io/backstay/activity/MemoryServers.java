@@ -147,6 +147,13 @@ public final class MemoryServers implements Servers {
     server("a0").points.lose(volume);
   }
 
+  /** A backup ends, and the snapshots that were taken while it ran never become restorable. */
+  public synchronized void closeGap(String volume) {
+    Point end = server("a0").addPoint(volume);
+    server("a0").points.lose(volume);
+    letGoOfLog(volume, end.gid());
+  }
+
   /** A later session of the log has begun with that gid. */
   public synchronized void beginSession(String volume, int session, long firstGid) {
     log(volume, logFacts(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
@@ -216,6 +217,21 @@ class LoggedRunsTest {
     assertThat(failed.refusal().next()).isEqualTo("backstay backup full log0");
     assertThat(group.servers.operations("s0")).hasSize(3);
     assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void aSnapshotInsideAClosedGapAdvisesAnotherSnapshot() throws Exception {
+    AtomicBoolean closed = new AtomicBoolean();
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.ListPoints && !closed.getAndSet(true))
+            group.servers.closeGap("log0");
+        },
+        (_, _, _) -> {});
+
+    Refusal refusal = group.refused(snapshot(null, null));
+    assertThat(refusal.code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
+    assertThat(refusal.next()).isEqualTo("backstay snapshot take log0");
   }
 
   /** Rule M2: this does not depend on the storage's answer. */

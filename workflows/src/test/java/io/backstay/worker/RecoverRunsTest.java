@@ -16,6 +16,8 @@ import io.temporal.client.WorkflowUpdateException;
 import io.temporal.common.WorkflowExecutionHistory;
 import java.time.Instant;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -72,6 +74,26 @@ class RecoverRunsTest {
         },
         Refusal.of(RefusalCode.LOG_UNBROKEN, "no log is missing at the archive"));
     assertThat(recover("log0").gid()).as("the proven point").isNotNull();
+  }
+
+  /** The hash backup after a restore in place takes long on a large or old volume. */
+  @Test
+  void theProofIsRepeatedIfABackupWasStillClosingTheGap() throws Exception {
+    group.servers.giveUpLog("log0", 7, Instant.now());
+    AtomicInteger snapshots = new AtomicInteger();
+    AtomicBoolean closed = new AtomicBoolean();
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.Start start && start.work() instanceof Work.Snapshot)
+            snapshots.incrementAndGet();
+          if (command instanceof Command.ListPoints
+              && snapshots.get() == 1
+              && !closed.getAndSet(true)) group.servers.closeGap("log0");
+        },
+        (_, _, _) -> {});
+
+    assertThat(recover("log0").gid()).isEqualTo(group.servers.points("log0").getLast().gid());
+    assertThat(snapshots).hasValue(2);
   }
 
   @Test
