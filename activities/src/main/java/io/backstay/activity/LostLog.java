@@ -83,12 +83,11 @@ final class LostLog {
    */
   private boolean isImageComing() {
     return !point.archives().stream()
-        .allMatch(
-            archive ->
-                facts(archive)
-                    .flatMap(Reply.VolumeFacts::chain)
-                    .filter(chain -> !chain.imageComing())
-                    .isPresent());
+        .allMatch(archive ->
+            facts(archive)
+                .flatMap(Reply.VolumeFacts::chain)
+                .filter(chain -> !chain.imageComing())
+                .isPresent());
   }
 
   private boolean isOnItsWay(Reply.LogFacts log) {
@@ -122,18 +121,16 @@ final class LostLog {
             .attempted(
                 "wait until %s can restore it".formatted(String.join(" or ", point.archives())));
     return laterGid()
-        .map(
-            gid ->
-                never
-                    .found(
-                        "it lies in a gap that a backup has closed since; gid %d is restorable"
-                            .formatted(gid))
-                    .next("backstay snapshot take " + point.volume()))
-        .orElseGet(
-            () ->
-                never
-                    .found(found(log) + ", and no proxy has it")
-                    .next("backstay backup full " + point.volume()));
+        .map(gid ->
+            never
+                .found(
+                    "it lies in a gap that a backup has closed since; gid %d is restorable"
+                        .formatted(gid))
+                .next("backstay snapshot take " + point.volume()))
+        .orElseGet(() ->
+            never
+                .found(found(log) + ", and no proxy has it")
+                .next("backstay backup full " + point.volume()));
   }
 
   /** The newest point of an archive that has passed the gid. */

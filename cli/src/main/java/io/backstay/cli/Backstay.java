@@ -294,7 +294,7 @@ public final class Backstay implements Callable<Integer> {
    * Builds only the part of the command tree that the arguments need: describing all commands takes
    * longer than running a short one.
    */
-  private static CommandLine commands(Shell shell, String[] args) {
+  static CommandLine commands(Shell shell, String[] args) {
     String word = firstWord(args);
     return WORDS.contains(word)
         ? new CommandLine(new Backstay(shell)).addSubcommand(word, command(word, shell))

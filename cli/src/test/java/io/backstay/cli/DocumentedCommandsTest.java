@@ -62,14 +62,15 @@ class DocumentedCommandsTest {
   @ParameterizedTest
   @MethodSource("commands")
   void itCanBeTypedAsItStandsThere(String line) {
-    List<String> words =
-        WORD.matcher(line).results().map(word -> word.group().replace("'", "")).toList();
+    String[] words =
+        WORD.matcher(line)
+            .results()
+            .map(word -> word.group().replace("'", ""))
+            .toArray(String[]::new);
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
         new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
-    CommandLine program = Backstay.commands(shell).setCaseInsensitiveEnumValuesAllowed(true);
-    assertThatCode(() -> program.parseArgs(words.toArray(String[]::new)))
-        .as(line)
-        .doesNotThrowAnyException();
+    CommandLine program = Backstay.commands(shell, words).setCaseInsensitiveEnumValuesAllowed(true);
+    assertThatCode(() -> program.parseArgs(words)).as(line).doesNotThrowAnyException();
   }
 }

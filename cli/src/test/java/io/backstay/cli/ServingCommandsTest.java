@@ -275,6 +275,7 @@ class ServingCommandsTest {
   }
 
   /** Rule U3: who approves a recovery approves the restore that it starts. */
+  @Extra
   @Test
   void aDeletedVolumeComesBackAfterOneApproval() throws Exception {
     add("vol5", "--size", "8M");

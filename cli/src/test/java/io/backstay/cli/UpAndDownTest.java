@@ -154,9 +154,11 @@ class UpAndDownTest {
     LiveGroup.await("a0 answers again", () -> LiveGroup.state(group.status(), "a0").equals("UP"));
   }
 
+  @Extra
   @Test
   @Order(6)
   void aCertificateThatIsOverIsRenewedByTheSupervisorAndTakenWithoutARestart() throws Exception {
+    group.up();
     TreeMap<String, Long> before = pids();
     expire("s0", Role.STORAGE);
     LiveGroup.await("nobody believes s0", () -> state("s0").equals("UNKNOWN"));

@@ -236,6 +236,7 @@ class GroupFilesTest {
         KitKey.read(directory).orElseThrow());
   }
 
+  @Extra
   @Test
   void theCopiesFollowTheGroupWithTheSamePassphrase() throws Exception {
     char[] passphrase = "correct horse battery".toCharArray();

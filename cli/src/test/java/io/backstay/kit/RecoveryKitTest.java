@@ -3,6 +3,7 @@ package io.backstay.kit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -76,6 +77,7 @@ class RecoveryKitTest {
         .hasMessageContaining("nobody chose a passphrase");
   }
 
+  @Extra
   @Test
   void aKeyIsReadAsItWasWrittenOrNotAtAll() throws Exception {
     KitKey key = KitKey.of(PASSPHRASE, new Random(1));

@@ -146,6 +146,7 @@ class LostCatalogTest {
   }
 
   /** Rule N11: the catalog's user makes a link while root replaces the files. */
+  @Extra
   @Test
   void theCopyIsNeverWrittenThroughALink(@TempDir Path ofRoot) throws Exception {
     copy("p0", 7, NOON);

@@ -18,11 +18,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * A group backs up a virtual machine that writes all the time, and restores it (rules V1, V2, V3,
  * V5, V8 and V9).
  */
+@Execution(ExecutionMode.CONCURRENT)
 @Slow
 class RunningMachineTest {
   @TempDir private Path directory;

@@ -338,18 +338,15 @@ public final class VolumeHistories implements VolumeDiffs {
         of(volume)
             .all()
             .lasts()
-            .filter(
-                kept ->
-                    kept.session().number() > session.number()
-                        || kept.session().uuid().equals(session.uuid()))
+            .filter(kept ->
+                kept.session().number() > session.number()
+                    || kept.session().uuid().equals(session.uuid()))
             .map(KeptDiff::end);
     boolean isOther = hasOther(volume, session);
     Stream<Cut> begins =
         images(volume).stream()
-            .filter(
-                cut ->
-                    cut.session() > session.number()
-                        || cut.session() == session.number() && !isOther);
+            .filter(cut ->
+                cut.session() > session.number() || cut.session() == session.number() && !isOther);
     return Stream.concat(ends, begins)
         .max(Comparator.comparingInt(Cut::session).thenComparingLong(Cut::gid));
   }

@@ -104,6 +104,7 @@ class CutsTest extends CutsGround {
   }
 
   /** Rule M1. */
+  @Extra
   @Test
   void afterEach32MiBOfLogThereIsACutAtTheEndOfAPack() throws Exception {
     make(200 << 20);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.Cut;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Session;
+import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Slow;
 import io.backstay.wlog.LogLayout;
@@ -77,6 +78,7 @@ class ShortLogTest extends CutsGround {
   }
 
   /** Each step is durable before the next. After a crash, the loss has to be accepted again. */
+  @Extra
   @Test
   void whoDiesWhileTheLossIsAcceptedCanAcceptItAgain() throws Exception {
     boolean died = true;

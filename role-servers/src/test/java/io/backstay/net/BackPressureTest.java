@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Role;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -66,6 +67,7 @@ class BackPressureTest {
     assertThat(archive.payloadBuffersTaken()).isZero();
   }
 
+  @Extra
   @Test
   void manyConnectionsShareOneBoundAndAllOfThemGoOn() throws Exception {
     int connections = 6;

@@ -147,11 +147,10 @@ class PlainHashBackupTest {
       if (hour % 876 == 0) kept(done);
     }
     group.archive.dieAndStart();
-    LoggedSource.await(
-        () ->
-            group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes())
-                    instanceof Reply.Volumes all
-                && all.volumes().getFirst().newest().isPresent());
+    LoggedSource.await(() ->
+        group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes())
+                instanceof Reply.Volumes all
+            && all.volumes().getFirst().newest().isPresent());
     assertThat(history).hasSize(11);
     for (long gid : history.keySet()) assertRestored(group.archive, gid);
   }
@@ -205,10 +204,9 @@ class PlainHashBackupTest {
   void nothingOfAnImageIsReadWhereNothingDiffers() throws Exception {
     begin();
     List<String> reads = Collections.synchronizedList(new ArrayList<>());
-    group.archive.disk.beforeEachOperation(
-        operation -> {
-          if (operation.startsWith("read ") && operation.endsWith(".raw")) reads.add(operation);
-        });
+    group.archive.disk.beforeEachOperation(operation -> {
+      if (operation.startsWith("read ") && operation.endsWith(".raw")) reads.add(operation);
+    });
     assertThat(hashed().bytesSent()).isZero();
     assertThat(reads).isEmpty();
   }
@@ -419,9 +417,8 @@ class PlainHashBackupTest {
         .extracting(Point::gid, Point::time, Point::proof)
         .isEqualTo(
             points(group.archive).stream()
-                .map(
-                    one ->
-                        org.assertj.core.api.Assertions.tuple(one.gid(), one.time(), one.proof()))
+                .map(one ->
+                    org.assertj.core.api.Assertions.tuple(one.gid(), one.time(), one.proof()))
                 .toList());
   }
 

@@ -207,13 +207,12 @@ class ResizeTest {
   void aStorageThatDiesWhileAVolumeGrowsFinishesIt() throws Exception {
     addLogged();
     AtomicBoolean died = new AtomicBoolean();
-    group.storage.disk.beforeEachOperation(
-        operation -> {
-          if (!operation.startsWith("extend")) return;
-          group.storage.disk.beforeEachOperation(_ -> {});
-          group.storage.disk.processDeath();
-          died.set(true);
-        });
+    group.storage.disk.beforeEachOperation(operation -> {
+      if (!operation.startsWith("extend")) return;
+      group.storage.disk.beforeEachOperation(_ -> {});
+      group.storage.disk.processDeath();
+      died.set(true);
+    });
     group.storage.start("r1/s0", 2, TwinGroup.resize(logged(2, 3 * MIB)));
     while (!died.get()) Thread.onSpinWait();
     group.storage.dieAndStart();

@@ -99,11 +99,10 @@ class ServingTest {
     String log = group.ownPlace().log();
     Semaphore slowDisk = new Semaphore(0);
     group.storage.die();
-    group.storage.disk.beforeEachOperation(
-        operation -> {
-          if (operation.startsWith("open") && operation.contains(log))
-            slowDisk.acquireUninterruptibly();
-        });
+    group.storage.disk.beforeEachOperation(operation -> {
+      if (operation.startsWith("open") && operation.contains(log))
+        slowDisk.acquireUninterruptibly();
+    });
     group.storage.startWithoutWaiting();
     assertThat(volume().trouble(ReportedProblem.Kind.OPENING)).isPresent();
 

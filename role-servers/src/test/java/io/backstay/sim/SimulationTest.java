@@ -2,6 +2,7 @@ package io.backstay.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
@@ -26,6 +27,7 @@ class SimulationTest {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(SimulationTest::live);
   }
 
+  @Extra
   @Test
   void theSameSeedIsTheSameWorldBitForBit() {
     for (long seed = 1; seed <= 10; seed++) {

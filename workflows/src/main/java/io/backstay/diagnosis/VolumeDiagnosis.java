@@ -74,9 +74,8 @@ public final class VolumeDiagnosis {
     return evidence.heard().keySet().stream()
         .flatMap(server -> evidence.at(server).flatMap(Reply.VolumeFacts::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
-        .anyMatch(
-            one ->
-                one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
+        .anyMatch(one ->
+            one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
   }
 
   /** Converts a way for a copy to a remedy. */
@@ -133,10 +132,9 @@ public final class VolumeDiagnosis {
       boolean isTreated =
           one.getValue() != Condition.AWAY
               && problems.stream()
-                  .anyMatch(
-                      other ->
-                          !steps.isEmpty() && other.remedy().steps().equals(steps)
-                              || problem.kind() == Kind.HALF_WAY && other.kind() == Kind.HALF_WAY);
+                  .anyMatch(other ->
+                      !steps.isEmpty() && other.remedy().steps().equals(steps)
+                          || problem.kind() == Kind.HALF_WAY && other.kind() == Kind.HALF_WAY);
       if (!isTreated) problems.add(problem);
     }
     return problems;
@@ -300,19 +298,16 @@ public final class VolumeDiagnosis {
     return record.copiesBut(archive).stream()
         .filter(it -> newest(it) > newest(archive))
         .findFirst()
-        .map(
-            from ->
-                Remedy.harmless(
-                    Way.REPLICATE,
-                    new Step.Run(
-                        new Replicate.Input(
-                            volume, archive, record().unlessPrimary(from), null, null))))
-        .orElseGet(
-            () ->
-                Remedy.harmless(
-                    Way.HASH_BACKUP,
-                    new Step.Run(
-                        new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
+        .map(from ->
+            Remedy.harmless(
+                Way.REPLICATE,
+                new Step.Run(
+                    new Replicate.Input(
+                        volume, archive, record().unlessPrimary(from), null, null))))
+        .orElseGet(() ->
+            Remedy.harmless(
+                Way.HASH_BACKUP,
+                new Step.Run(new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
   }
 
   /** The damaged data of that archive that new points need, in words. */
@@ -362,18 +357,16 @@ public final class VolumeDiagnosis {
         .map(Reply.VolumeFacts::retention)
         .filter(its -> its.policy().isPresent())
         .filter(its -> new RetentionSchedules(schedules).of(record, archive, its).isEmpty())
-        .map(
-            its ->
-                new Problem(
-                    Kind.RETENTION_UNSCHEDULED,
-                    Subject.volumeAt(record.volume(), archive),
-                    "%s has a retention policy, but no schedule applies it, so old points are never removed"
-                        .formatted(archive),
-                    Remedy.byHand(
-                        "check that you still want this policy: with --dry-run, the command lists what it would remove",
-                        new Step.Run(
-                            new SetRetention.Input(
-                                record.volume(), archive, its.policy().get())))));
+        .map(its ->
+            new Problem(
+                Kind.RETENTION_UNSCHEDULED,
+                Subject.volumeAt(record.volume(), archive),
+                "%s has a retention policy, but no schedule applies it, so old points are never removed"
+                    .formatted(archive),
+                Remedy.byHand(
+                    "check that you still want this policy: with --dry-run, the command lists what it would remove",
+                    new Step.Run(
+                        new SetRetention.Input(record.volume(), archive, its.policy().get())))));
   }
 
   private Problem together(Placement.Together found) {

@@ -17,6 +17,7 @@ import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedProcess;
 import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
+import io.backstay.twin.Extra;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.Slow;
 import io.backstay.wlog.SessionUuid;
@@ -174,6 +175,7 @@ class LogMendedTest {
    * Rule L6: once, a log whose overflow could not be recorded was not discarded, but its cuts were
    * refused.
    */
+  @Extra
   @Test
   void whileTheMarkOfAFullLogCannotBeWrittenTheVolumeStaysProtected() {
     for (long seed = 0; seed < 20; seed++) {

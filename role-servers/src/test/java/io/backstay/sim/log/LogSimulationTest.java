@@ -2,6 +2,7 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
@@ -27,6 +28,7 @@ class LogSimulationTest {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(LogSimulationTest::live);
   }
 
+  @Extra
   @Test
   void theSameSeedIsTheSameWorldBitForBit() {
     for (long seed = 1; seed <= 20; seed++) {
