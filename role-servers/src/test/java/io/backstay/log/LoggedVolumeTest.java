@@ -49,10 +49,26 @@ class LoggedVolumeTest {
   }
 
   private void write(long offset, int length) {
+    assertThat(tryToWrite(offset, length)).isZero();
+  }
+
+  /** Returns the errno. */
+  private int tryToWrite(long offset, int length) {
     byte[] bytes = new byte[length];
     random.nextBytes(bytes);
-    assertThat(client.write(offset, bytes, false)).isZero();
-    System.arraycopy(bytes, 0, model, (int) offset, length);
+    int errno = client.write(offset, bytes, false);
+    if (errno == 0) System.arraycopy(bytes, 0, model, (int) offset, length);
+    return errno;
+  }
+
+  /**
+   * The last checkpoint may have flushed everything already, so one more write causes another. It
+   * does not change the content, because it fails if a checkpoint comes first.
+   */
+  private void failCheckpoint() {
+    disk.failNextFlush("/dev/data");
+    client.write(0, Arrays.copyOf(model, 512), true);
+    while (volume.failure().isEmpty()) Thread.onSpinWait();
   }
 
   private void change() {
@@ -146,8 +162,9 @@ class LoggedVolumeTest {
       throws IOException {
     write(4096, 8192);
     assertThat(client.flush()).isZero();
-    write(65536, 4096);
+    // Before the write, because its log is flushed in the background after some milliseconds.
     disk.failNextFlush("/dev/log");
+    tryToWrite(65536, 4096);
     assertThat(client.flush()).as("EIO").isEqualTo(5);
     assertThat(client.write(0, new byte[512], false)).as("EIO").isEqualTo(5);
     assertThat(client.flush()).as("not retried into success").isEqualTo(5);
@@ -165,8 +182,7 @@ class LoggedVolumeTest {
   void afterAFailedFlushOfTheDataDeviceTheLogIsAppliedAgain() throws Exception {
     for (int i = 0; i < 50; i++) change();
     assertThat(client.flush()).isZero();
-    disk.failNextFlush("/dev/data");
-    while (volume.failure().isEmpty()) Thread.onSpinWait();
+    failCheckpoint();
     disk.processDeath();
     open();
     assertContent();
@@ -185,8 +201,7 @@ class LoggedVolumeTest {
     for (int life = 0; life < 10; life++) {
       for (int i = 0; i < 20; i++) change();
       assertThat(client.flush()).isZero();
-      disk.failNextFlush("/dev/data");
-      while (volume.failure().isEmpty()) Thread.onSpinWait();
+      failCheckpoint();
       assertThatThrownBy(volume::stop).isInstanceOf(IOException.class);
       disk.processDeath();
       disk.powerLoss(random);
