@@ -120,20 +120,19 @@ final class LostLog {
                 "gid %d of %s can never become restorable".formatted(point.gid(), point.volume()))
             .attempted(
                 "wait until %s can restore it".formatted(String.join(" or ", point.archives())));
-    return laterGid()
-        .map(gid ->
-            never
-                .found(
-                    "it lies in a gap that a backup has closed since; gid %d is restorable"
-                        .formatted(gid))
-                .next("backstay snapshot take " + point.volume()))
-        .orElseGet(() ->
-            never
-                .found(found(log) + ", and no proxy has it")
-                .next("backstay backup full " + point.volume()));
+    Optional<Long> later = laterGid();
+    if (later.isEmpty())
+      return never
+          .found(found(log) + ", and no proxy has it")
+          .next("backstay backup full " + point.volume());
+    return never
+        .found(
+            "it lies in a gap that a backup has closed since; gid %d is restorable"
+                .formatted(later.get()))
+        .next("backstay snapshot take " + point.volume());
   }
 
-  /** The newest point of an archive that has passed the gid. */
+  /** The newest restorable gid, if any reachable archive has a point after the awaited one. */
   private Optional<Long> laterGid() {
     return calls
         .askThoseThere(

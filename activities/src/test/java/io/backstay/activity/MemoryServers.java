@@ -147,7 +147,7 @@ public final class MemoryServers implements Servers {
     server("a0").points.lose(volume);
   }
 
-  /** A backup ends, and the snapshots that were taken while it ran never become restorable. */
+  /** Simulates the end of a backup that closes a gap: snapshots taken during it are lost. */
   public synchronized void closeGap(String volume) {
     Point end = server("a0").addPoint(volume);
     server("a0").points.lose(volume);

@@ -88,7 +88,9 @@ class NamedCommandsTest {
     for (String command : commands) {
       String[] words = command.replaceFirst("^backstay ", "").split(" ");
       assertThatCode(() ->
-              Backstay.commands(shell).setCaseInsensitiveEnumValuesAllowed(true).parseArgs(words))
+              Backstay.commands(shell, words)
+                  .setCaseInsensitiveEnumValuesAllowed(true)
+                  .parseArgs(words))
           .as(command)
           .doesNotThrowAnyException();
     }

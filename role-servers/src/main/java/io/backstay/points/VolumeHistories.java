@@ -438,7 +438,10 @@ public final class VolumeHistories implements VolumeDiffs {
     }
   }
 
-  /** Drops the history again, in case it was opened between {@link #release} and the rename. */
+  /**
+   * Call this after the rename. It drops a history that another request cached after {@link
+   * #release}.
+   */
   public void renamed(String volume) {
     try (var _ = opening.hold()) {
       openings.remove(volume);

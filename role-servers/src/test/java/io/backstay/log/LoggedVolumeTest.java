@@ -52,7 +52,7 @@ class LoggedVolumeTest {
     assertThat(tryToWrite(offset, length)).isZero();
   }
 
-  /** Returns the errno. */
+  /** Writes random bytes, and returns the NBD error number: 0 on success. */
   private int tryToWrite(long offset, int length) {
     byte[] bytes = new byte[length];
     random.nextBytes(bytes);
@@ -62,8 +62,9 @@ class LoggedVolumeTest {
   }
 
   /**
-   * The last checkpoint may have flushed everything already, so one more write causes another. It
-   * does not change the content, because it fails if a checkpoint comes first.
+   * Makes the next checkpoint fail, and waits for it. The extra write ensures that there is
+   * something to flush. It repeats existing bytes, so the model is right whether or not it
+   * succeeds.
    */
   private void failCheckpoint() {
     disk.failNextFlush("/dev/data");
@@ -162,7 +163,7 @@ class LoggedVolumeTest {
       throws IOException {
     write(4096, 8192);
     assertThat(client.flush()).isZero();
-    // Before the write, because its log is flushed in the background after some milliseconds.
+    // Inject the failure first: a background thread flushes the log soon after the write.
     disk.failNextFlush("/dev/log");
     tryToWrite(65536, 4096);
     assertThat(client.flush()).as("EIO").isEqualTo(5);

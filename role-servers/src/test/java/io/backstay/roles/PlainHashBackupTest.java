@@ -133,7 +133,9 @@ class PlainHashBackupTest {
     assertThat(TwinGroup.read(archive.disk, path)).as("gid %d", gid).isEqualTo(history.get(gid));
   }
 
-  /** Like a virtual machine's disk without retention. Ten points across the year are compared. */
+  /**
+   * The history resembles that of a VM's disk without retention. Ten of its points are restored.
+   */
   @Extra
   @Test
   @Timeout(value = 20, unit = TimeUnit.MINUTES)

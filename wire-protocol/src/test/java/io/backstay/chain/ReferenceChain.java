@@ -17,7 +17,10 @@ public final class ReferenceChain {
     return within(base, diffs, Long.MAX_VALUE);
   }
 
-  /** The diffs that lead as far as possible from a snapshot without passing a gid, in order. */
+  /**
+   * Returns the longest chain of diffs that starts at {@code base} and ends at or before {@code
+   * gid}.
+   */
   public static List<Diff> within(Snap base, Collection<Diff> diffs, long gid) {
     List<Diff> chain = new ArrayList<>();
     Snap reached = base;

@@ -1,8 +1,6 @@
 package io.backstay.workflow;
 
-import io.backstay.activity.PointActivities.Awaited;
 import io.backstay.activity.RefusalFailure;
-import io.backstay.model.Cut;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
@@ -10,12 +8,10 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.DrainPlan;
-import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.Workflow;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 
 /** The steps of {@link DrainVolume}. For workflow code only. */
 final class DrainSteps {
@@ -95,39 +91,5 @@ final class DrainSteps {
       case HASH_BACKUP -> new HashBackup.Input(volume, null, null);
       case WAIT, LEAVE, NOTHING -> throw new IllegalArgumentException(plan.step() + " is no run");
     };
-  }
-
-  /**
-   * Takes a snapshot and waits until each of the archives can restore it. Then they have all
-   * earlier writes.
-   *
-   * <p>A snapshot never becomes restorable if it is taken while a backup closes a gap in the log.
-   * That is only known when the backup has ended, so a second snapshot is enough.
-   *
-   * @param step unique name among the operations of this run
-   */
-  static void prove(RunSteps steps, ProtectionRecord record, List<String> archives, String step) {
-    try {
-      awaitSnapshot(steps, record, archives, step);
-    } catch (ApplicationFailure e) {
-      if (!RefusalFailure.isOf(e, RefusalCode.NEVER_RESTORABLE)) throw e;
-      awaitSnapshot(steps, record, archives, step + "-2");
-    }
-  }
-
-  private static void awaitSnapshot(
-      RunSteps steps, ProtectionRecord record, List<String> archives, String step) {
-    String volume = record.volume();
-    var order = steps.order(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
-    String doing = "taking a snapshot of " + volume;
-    Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
-    for (String archive : archives)
-      steps.untilRestorable(
-          new Awaited(
-              volume,
-              cut.gid(),
-              List.of(archive),
-              Optional.of(record.storage()),
-              Optional.of(cut.time())));
   }
 }

@@ -104,7 +104,7 @@ public interface DrainVolume extends Run {
      * the server again.
      */
     private void leave(Input input, DrainPlan plan, String step) {
-      if (!plan.provenBy().isEmpty()) DrainSteps.prove(steps, plan.record(), plan.provenBy(), step);
+      if (!plan.provenBy().isEmpty()) steps.prove(plan.record(), plan.provenBy(), step);
       steps.reserved(
           OperationKind.SET_VOLUME,
           epoch -> {

@@ -145,7 +145,7 @@ final class RecoverySteps {
    */
   VerifySource.Result prove(RecoveryPlan plan) {
     if (plan.record().kind() == VolumeKind.LOGGED)
-      DrainSteps.prove(steps, plan.record(), plan.provenBy(), "prove");
+      steps.prove(plan.record(), plan.provenBy(), "prove");
     var proof = new VerifySource.Input(input.volume(), null, null);
     return ChildRun.run(
         steps.notes(), input.workflowId() + "/proof", proof, VerifySource.Result.class);

@@ -9,6 +9,7 @@ import io.backstay.activity.OperationActivities.Order;
 import io.backstay.activity.PointActivities;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.activity.ReservationActivities;
+import io.backstay.model.Cut;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
@@ -30,6 +31,7 @@ import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.CancellationScope;
 import io.temporal.workflow.Workflow;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
@@ -276,6 +278,39 @@ final class RunSteps {
     String archive = result(() -> stub(PointActivities.class, WATCH, waiting).awaitPoint(point));
     notes.did("%s can restore %s at gid %d".formatted(archive, point.volume(), point.gid()));
     return archive;
+  }
+
+  /**
+   * Takes a snapshot and waits until each of the archives can restore it. Then they have all
+   * earlier writes.
+   *
+   * <p>A snapshot never becomes restorable if it is taken while a backup closes a gap in the log.
+   * That is only known when the backup has ended, so a second snapshot is enough.
+   *
+   * @param step unique name among the operations of this run
+   */
+  void prove(ProtectionRecord record, List<String> archives, String step) {
+    try {
+      awaitSnapshot(record, archives, step);
+    } catch (ApplicationFailure e) {
+      if (!RefusalFailure.isOf(e, RefusalCode.NEVER_RESTORABLE)) throw e;
+      awaitSnapshot(record, archives, step + "-2");
+    }
+  }
+
+  private void awaitSnapshot(ProtectionRecord record, List<String> archives, String step) {
+    String volume = record.volume();
+    var order = order(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
+    String doing = "taking a snapshot of " + volume;
+    Cut cut = carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
+    for (String archive : archives)
+      untilRestorable(
+          new PointActivities.Awaited(
+              volume,
+              cut.gid(),
+              List.of(archive),
+              Optional.of(record.storage()),
+              Optional.of(cut.time())));
   }
 
   /**

@@ -97,7 +97,7 @@ public interface Synchronize extends Run {
       Replicating replicating = new Replicating(steps, copy);
       long before = replicating.run("replicate").bytesSent();
       SynchronizePlan plan = changed(input);
-      DrainSteps.prove(steps, plan.record(), List.of(plan.primary()), "snapshot");
+      steps.prove(plan.record(), List.of(plan.primary()), "snapshot");
       Replicate.Result last = replicating.run("replicate-again");
       return new Result(
           plan.volume(),

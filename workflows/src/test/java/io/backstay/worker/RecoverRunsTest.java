@@ -76,7 +76,7 @@ class RecoverRunsTest {
     assertThat(recover("log0").gid()).as("the proven point").isNotNull();
   }
 
-  /** The hash backup after a restore in place takes long on a large or old volume. */
+  /** On a large volume, the hash backup after a restore is still running when the proof begins. */
   @Test
   void theProofIsRepeatedIfABackupWasStillClosingTheGap() throws Exception {
     group.servers.giveUpLog("log0", 7, Instant.now());
