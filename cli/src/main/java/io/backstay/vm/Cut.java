@@ -72,7 +72,7 @@ final class Cut {
             : Optional.empty();
     FrozenDisks frozen =
         machine.isRunning()
-            ? RunningDisks.freeze(libvirt, owner, described, disks, id)
+            ? RunningDisks.freeze(libvirt, owner, machine, disks, id)
             : StoppedDisks.show(libvirt, files, machine, disks);
     // The time after it: what was written later than the time of a point is never in it.
     Instant now = time.now().truncatedTo(ChronoUnit.MILLIS);

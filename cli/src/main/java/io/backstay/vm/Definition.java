@@ -13,9 +13,11 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import javax.xml.transform.OutputKeys;
 import javax.xml.transform.Transformer;
 import javax.xml.transform.TransformerException;
@@ -37,8 +39,17 @@ record Definition(String xml) {
 
   private static final String RECONNECT_SECONDS = "600";
 
-  /** Only one machine can have them; "hostdev" is hardware of the host. */
-  private static final List<String> ORIGINALS = List.of("nvram", "genid", "hostdev");
+  /**
+   * Only one machine can have them: "hostdev" is hardware of the host, "filesystem" a directory.
+   */
+  private static final List<String> ORIGINALS = List.of("nvram", "genid", "hostdev", "filesystem");
+
+  /** The parts of a disk that say where its data is, and how to read it. */
+  private static final List<String> SOURCE =
+      List.of("source", "backingStore", "mirror", "auth", "encryption");
+
+  /** The parts of a disk that could conflict with the devices of another definition. */
+  private static final List<String> POSITION = List.of("address", "boot", "alias");
 
   /** What it is in a copy of the disk. */
   static Definition read(byte[] disk) {
@@ -57,11 +68,7 @@ record Definition(String xml) {
     Element domain = VirtualMachine.root(xml);
     VirtualMachine.first(domain, "name").orElseThrow().setTextContent(name);
     remove(domain, "uuid");
-    for (Element disk : VirtualMachine.elements(domain, "disk")) {
-      NewDisk its = disks.get(target(disk));
-      if (its != null) use(disk, its);
-      else if (VirtualMachine.isWritable(disk)) disk.getParentNode().removeChild(disk);
-    }
+    useOnly(domain, disks);
     for (Element link : VirtualMachine.elements(domain, "interface")) {
       remove(link, "mac");
       remove(link, "link");
@@ -87,19 +94,104 @@ record Definition(String xml) {
   }
 
   /**
-   * The definition of the original with these disks instead of its own.
+   * The definition of the original with restored disks. The other drives stay as they are now: the
+   * files that this older definition names may since have become backing files, or disks of another
+   * machine. For the same reason, a machine that no longer exists gets no other writable disks.
    *
    * @param name may have changed since then
    * @param disks by target
+   * @param present empty if this host does not have the machine
    */
-  Definition withDisks(String name, Map<String, NewDisk> disks) throws IOException {
+  Definition withDisks(String name, Map<String, NewDisk> disks, Optional<Definition> present)
+      throws IOException {
     Element domain = VirtualMachine.root(xml);
     VirtualMachine.first(domain, "name").orElseThrow().setTextContent(name);
-    for (Element disk : VirtualMachine.elements(domain, "disk")) {
-      NewDisk its = disks.get(target(disk));
-      if (its != null) use(disk, its);
-    }
+    if (present.isPresent()) {
+      keepOthers(domain, disks.keySet(), drives(VirtualMachine.root(present.get().xml)));
+      use(domain, disks);
+    } else useOnly(domain, disks);
     return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /** Makes all drives except the restored ones equal to the present ones. */
+  private static void keepOthers(
+      Element domain, Set<String> restored, Map<String, Element> present) {
+    Element devices = VirtualMachine.first(domain, "devices").orElseThrow();
+    Map<String, Element> former = drives(domain);
+    former.forEach((target, disk) -> {
+      if (restored.contains(target)) return;
+      if (present.containsKey(target))
+        devices.replaceChild(inPlaceOf(disk, present.get(target)), disk);
+      else devices.removeChild(disk);
+    });
+    present.forEach((target, disk) -> {
+      if (!former.containsKey(target)) devices.appendChild(withoutPosition(devices, disk));
+    });
+  }
+
+  /**
+   * This definition with exactly the drives that another one has. A disk that is attached to a
+   * running machine, or detached from it, does not change the stored definition by default.
+   */
+  Definition withTargetsOf(Definition other) throws IOException {
+    Element domain = VirtualMachine.root(xml);
+    Map<String, Element> own = drives(domain);
+    Map<String, Element> wanted = drives(VirtualMachine.root(other.xml));
+    if (own.keySet().equals(wanted.keySet())) return this;
+    Element devices = VirtualMachine.first(domain, "devices").orElseThrow();
+    own.forEach((target, disk) -> {
+      if (!wanted.containsKey(target)) devices.removeChild(disk);
+    });
+    wanted.forEach((target, disk) -> {
+      if (!own.containsKey(target)) devices.appendChild(withoutPosition(devices, disk));
+    });
+    return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /** A copy of a drive for the document of {@code neighbour}. libvirt chooses a free position. */
+  private static Element withoutPosition(Element neighbour, Element disk) {
+    Element copy = (Element) neighbour.getOwnerDocument().importNode(disk, true);
+    for (String part : POSITION) remove(copy, part);
+    return copy;
+  }
+
+  /** A copy of a drive, at the bus address and boot position of {@code former}. */
+  private static Element inPlaceOf(Element former, Element disk) {
+    Element copy = withoutPosition(former, disk);
+    remove(copy, "target");
+    copy.appendChild(VirtualMachine.first(former, "target").orElseThrow());
+    for (String part : POSITION) VirtualMachine.first(former, part).ifPresent(copy::appendChild);
+    return copy;
+  }
+
+  /** All disks and CD drives, by target. */
+  private static Map<String, Element> drives(Element domain) {
+    Map<String, Element> drives = new LinkedHashMap<>();
+    for (Element devices : VirtualMachine.first(domain, "devices").stream().toList())
+      for (Element disk : VirtualMachine.elements(devices, "disk")) drives.put(target(disk), disk);
+    return drives;
+  }
+
+  private static void useOnly(Element domain, Map<String, NewDisk> disks) {
+    drives(domain)
+        .forEach((target, disk) -> {
+          if (!disks.containsKey(target) && VirtualMachine.isWritable(disk))
+            disk.getParentNode().removeChild(disk);
+        });
+    use(domain, disks);
+  }
+
+  /** A disk that the definition lacks is added; libvirt derives its bus from the target. */
+  private static void use(Element domain, Map<String, NewDisk> disks) {
+    Map<String, Element> drives = drives(domain);
+    disks.forEach((target, its) -> {
+      Element disk = drives.get(target);
+      if (disk == null) {
+        disk = child(VirtualMachine.first(domain, "devices").orElseThrow(), "disk");
+        child(disk, "target").setAttribute("dev", target);
+      }
+      use(disk, its);
+    });
   }
 
   private static String target(Element disk) {
@@ -126,7 +218,8 @@ record Definition(String xml) {
 
   private static void use(Element disk, NewDisk its) {
     disk.setAttribute("type", "file");
-    for (String old : List.of("source", "backingStore", "mirror", "auth")) remove(disk, old);
+    disk.setAttribute("device", "disk");
+    for (String old : SOURCE) remove(disk, old);
     VirtualMachine.first(disk, "driver")
         .orElseGet(() -> child(disk, "driver"))
         .setAttribute("type", its.export().isPresent() ? "qcow2" : "raw");

@@ -3,13 +3,14 @@ package io.backstay.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import io.backstay.command.Tools;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.UnusablePathException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,6 +30,7 @@ final class Libvirt {
   /** A line between the answers to several commands. */
   private static final String NEXT = "=====";
 
+  private static final Pattern NUMBER = Pattern.compile("\\d+");
   private static final Pattern VERSION = Pattern.compile("QEMU (\\d+)\\.");
 
   /** VIR_DOMAIN_SHUTOFF_SHUTDOWN, with the spaces before it. */
@@ -50,7 +52,7 @@ final class Libvirt {
   /** All virtual machines of this host, running or not. */
   List<VirtualMachine> machines() throws IOException {
     List<VirtualMachine> machines = new ArrayList<>();
-    for (String uuid : uuids()) machines.add(VirtualMachine.parse(virsh("dumpxml", uuid)));
+    for (String uuid : uuids()) machine(uuid).ifPresent(machines::add);
     return machines;
   }
 
@@ -62,23 +64,23 @@ final class Libvirt {
   /**
    * Everything that a backup needs to know, from one call.
    *
-   * @param definition as it is when the machine starts the next time
-   * @param sizes of the disks by target, as the guest sees them
+   * @param definition as it is when the machine starts the next time, but with the disks that it
+   *     has now
    */
-  record Described(VirtualMachine machine, Definition definition, Map<String, Long> sizes) {}
+  record Described(VirtualMachine machine, Definition definition) {}
 
   /** Empty where the host has no such machine. */
   Optional<Described> describe(String uuid) throws IOException {
-    String next = "echo %s;".formatted(NEXT);
     String line =
-        "dumpxml %1$s;%2$sdumpxml %1$s --inactive;%2$sdomblkinfo %1$s --all".formatted(uuid, next);
+        "dumpxml %1$s;echo %2$s;dumpxml %1$s --inactive --security-info".formatted(uuid, NEXT);
     return ifThere(
         uuid,
         () -> {
           String[] said = virsh(line).split("\\R" + NEXT + "\\R");
-          if (said.length < 3) throw new IOException("virsh does not describe VM " + uuid);
+          if (said.length < 2) throw new IOException("virsh does not describe VM " + uuid);
+          Definition next = new Definition(said[1].strip());
           return new Described(
-              VirtualMachine.parse(said[0]), new Definition(said[1].strip()), sizesIn(said[2]));
+              VirtualMachine.parse(said[0]), next.withTargetsOf(new Definition(said[0])));
         });
   }
 
@@ -100,24 +102,55 @@ final class Libvirt {
     return virsh("list", "--all", "--uuid").lines().filter(uuid -> !uuid.isBlank()).toList();
   }
 
-  /** Empty where the host has no such machine, or the machine no such disk. */
+  /**
+   * The size of a disk in bytes, as the guest sees it. Each disk is asked for separately, because
+   * {@code domblkinfo --all} fails if any file is missing, even an old installation CD.
+   *
+   * @return empty if the host has no such machine, or the machine no such disk
+   * @throws UnusablePathException if libvirt answers, but cannot open the disk
+   */
   Optional<Long> size(VmDisk disk) throws IOException {
-    return ifThere(disk.uuid(), () -> sizes(disk.uuid())).map(sizes -> sizes.get(disk.target()));
-  }
-
-  /** Sizes of the disks by target, as the guest sees them. */
-  Map<String, Long> sizes(String uuid) throws IOException {
-    return sizesIn(virsh("domblkinfo", uuid, "--all"));
-  }
-
-  private static Map<String, Long> sizesIn(String table) {
-    Map<String, Long> sizes = new HashMap<>();
-    for (String line : table.lines().toList()) {
-      String[] words = line.strip().split("\\s+");
-      if (words.length > 1 && words[1].matches("\\d+"))
-        sizes.put(words[0], Long.parseLong(words[1]));
+    String said;
+    try {
+      said = virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      Optional<VirtualMachine> machine = machine(disk.uuid());
+      if (machine.flatMap(its -> its.disk(disk.target())).isEmpty()) return Optional.empty();
+      said = sizeAgain(machine.get(), disk);
     }
-    return sizes;
+    Matcher capacity = NUMBER.matcher(said);
+    if (!capacity.find()) throw new IOException("virsh does not report the size of " + disk.path());
+    return Optional.of(Long.parseLong(capacity.group()));
+  }
+
+  /** The first failure may have been a restart of libvirt, which has answered since. */
+  private String sizeAgain(VirtualMachine machine, VmDisk disk) throws IOException {
+    try {
+      return virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      if (machine(disk.uuid()).isEmpty()) throw e;
+      throw new UnusablePathException(
+          "libvirt cannot open %s of %s: %s"
+              .formatted(disk.target(), machine.name(), e.getMessage()),
+          e);
+    }
+  }
+
+  /**
+   * The passphrase of an encrypted disk, in Base64.
+   *
+   * @throws CannotFreezeException if the secret is private or has no value
+   */
+  String passphrase(VirtualMachine machine, String secret) throws IOException {
+    try {
+      return virsh("secret-get-value", secret);
+    } catch (IOException e) {
+      if (machine(machine.uuid()).isEmpty()) throw e;
+      throw new CannotFreezeException(
+          "libvirt does not reveal the secret of an encrypted disk of %s: %s"
+              .formatted(machine.name(), e.getMessage()),
+          "start the VM, whose QEMU can read the disk, or define the secret with private='no'");
+    }
   }
 
   /** The first number of the version of QEMU that libvirt starts. */
@@ -188,9 +221,9 @@ final class Libvirt {
     return answers.stream().map(answer -> answer.path("return")).toList();
   }
 
-  /** As it is when the machine starts the next time. */
+  /** As it is when the machine starts the next time, including the passwords of its displays. */
   Definition definition(String uuid) throws IOException {
-    return new Definition(virsh("dumpxml", uuid, "--inactive"));
+    return new Definition(virsh("dumpxml", uuid, "--inactive", "--security-info"));
   }
 
   /** Whether the guest has ended by itself, and not because it was killed. */

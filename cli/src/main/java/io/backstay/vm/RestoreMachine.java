@@ -25,14 +25,20 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.channels.Channels;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -54,7 +60,7 @@ import picocli.CommandLine.Parameters;
       "With --as, it is a new machine beside the original. Its network links are down, so that it "
           + "does not disturb the original.",
       "With --in-place, the machine itself gets the restored disks. It must be off. The files of "
-          + "its present disks stay as they are."
+          + "its present disks stay as they are, and it keeps the disks that are not backed up."
     },
     footer = {
       "  backstay vm restore web --as web-test --start",
@@ -69,7 +75,7 @@ final class RestoreMachine extends ShellCommand {
 
   @Parameters(
       paramLabel = "VM",
-      description = "Name of the virtual machine when it was added. It need not exist any more.")
+      description = "Name or UUID of the virtual machine. It need not exist any more.")
   private String name;
 
   @ArgGroup(multiplicity = "1")
@@ -118,12 +124,14 @@ final class RestoreMachine extends ShellCommand {
    * @param time of the moment
    * @param disks files, by target
    * @param former file with the definition that the machine had before
+   * @param warnings for people: what was not restored
    */
   record Restored(
       String vm,
       Instant time,
       Map<String, String> disks,
-      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> former) {}
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> former,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> warnings) {}
 
   @Override
   public Integer call() throws Exception {
@@ -134,18 +142,29 @@ final class RestoreMachine extends ShellCommand {
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       Servers servers = connection.servers(group);
       Collection<ProtectionRecord> all = servers.catalog().volumes().values();
-      String uuid = uuid(all);
+      VolumeNames names = new VolumeNames(all);
+      String uuid = uuid(libvirt, servers, names);
+      Map<String, Copies> copies = copies(servers, all, uuid);
+      Moment moment = moment(copies);
       RestoredMachine machine =
           which.inPlace
-              ? RestoredMachine.original(libvirt, uuid, name)
+              ? RestoredMachine.original(
+                  libvirt,
+                  uuid,
+                  Optional.of(name).filter(typed -> !typed.equals(uuid)),
+                  moment.machine().name())
               : RestoredMachine.beside(libvirt, which.newName);
       // The disks of the original have other names than those that it has now.
       String files =
           which.inPlace
-              ? "%s-%s".formatted(name, FILE_TIME.format(shell.time().now()))
+              ? "%s-%s"
+                  .formatted(
+                      VolumeNames.prefix(names.definitions().get(uuid)),
+                      FILE_TIME.format(shell.time().now()))
               : machine.name();
-      Copying copying = new Copying(machine, servers, copies(servers, all, uuid), to, files);
-      Restored restored = copying.run();
+      Restored restored = new Copying(machine, servers, copies, to, files).run(moment);
+      for (String warning : restored.warnings())
+        shell.output().say("warning: " + Quantity.times(warning));
       shell.output().object(restored, () -> text(restored));
       return 0;
     } catch (FailedStepException e) {
@@ -202,18 +221,50 @@ final class RestoreMachine extends ShellCommand {
       this.former = to.resolve(files + "-former.xml");
     }
 
-    Restored run() throws IOException, InterruptedException, RefusedException, FailedStepException {
-      // Not beside the disks: who can exchange a definition can run any program as root (rule U5).
-      Path definition =
-          shell.layout().restores().resolve(".%s.definition".formatted(machine.name()));
-      Moment moment = moment(copies, definition);
-      if (machine.former().isPresent())
-        Files.writeString(former, machine.former().get().xml(), StandardOpenOption.CREATE_NEW);
+    Restored run(Moment moment)
+        throws IOException, InterruptedException, RefusedException, FailedStepException {
+      if (machine.former().isPresent()) keepFormer(machine.former().get());
       Map<String, NewDisk> disks = starts ? start(moment) : copy(moment);
       Map<String, String> paths = new TreeMap<>();
       disks.forEach((target, disk) -> paths.put(target, disk.file().toString()));
       return new Restored(
-          machine.name(), moment.time(), paths, machine.former().map(_ -> former.toString()));
+          machine.name(),
+          moment.time(),
+          paths,
+          machine.former().map(_ -> former.toString()),
+          warnings(moment));
+    }
+
+    /** Only its owner may read the file, because a definition can contain passwords. */
+    private void keepFormer(Definition definition) throws IOException {
+      var how =
+          Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+      var owner =
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+      try (var out = Channels.newOutputStream(Files.newByteChannel(former, how, owner))) {
+        out.write(definition.xml().getBytes(StandardCharsets.UTF_8));
+      }
+    }
+
+    private List<String> warnings(Moment moment) throws IOException {
+      List<String> warnings = new ArrayList<>();
+      if (moment.newest().isAfter(moment.time()))
+        warnings.add(
+            "newer points exist, up to %s, but only of some disks"
+                .formatted(moment.newest().truncatedTo(ChronoUnit.SECONDS)));
+      for (Disk disk : moment.machine().disks()) {
+        if (!moment.disks().contains(disk.target()))
+          warnings.add(
+              "%s is not backed up, so %s"
+                  .formatted(
+                      disk.target(),
+                      machine.former().isPresent()
+                          ? "it stays as it is now"
+                          : "the restored machine does not have it"));
+        else if (disk.isEncrypted())
+          warnings.add("%s was encrypted, but the restored disk is not".formatted(disk.target()));
+      }
+      return warnings;
     }
 
     private Path file(String target, String format) {
@@ -342,37 +393,66 @@ final class RestoreMachine extends ShellCommand {
     return copies;
   }
 
-  /** That of the original, which need not exist any more. */
-  private String uuid(Collection<ProtectionRecord> all) throws RefusedException {
-    String definition = VmCommands.Add.volume(name, Definition.TARGET);
-    return all.stream()
-        .filter(record -> record.volume().equals(definition))
-        .flatMap(record -> VmDisk.at(record.device()).stream())
-        .map(VmDisk::uuid)
-        .findFirst()
-        .orElseThrow(() ->
-            new RefusedException(
-                Refusal.of(
-                        RefusalCode.NOT_FOUND,
-                        "no virtual machine '%s' is backed up".formatted(name))
-                    .found("there is no volume " + definition)
-                    .next("see: backstay volume list")));
+  /**
+   * Finds the machine that the operator means: by its UUID, by the name that it has on this host,
+   * or else by the name in its backed-up definition. A volume's name alone proves nothing.
+   */
+  private String uuid(Libvirt libvirt, Servers servers, VolumeNames names)
+      throws RefusedException, IOException, InterruptedException, FailedStepException {
+    Map<String, ProtectionRecord> definitions = names.definitions();
+    if (definitions.containsKey(name)) return name;
+    for (VirtualMachine machine : libvirt.machines())
+      if (machine.name().equals(name) && definitions.containsKey(machine.uuid()))
+        return machine.uuid();
+    List<String> found = new ArrayList<>();
+    for (String uuid : names.candidates(name))
+      if (hadName(copies(servers, List.of(definitions.get(uuid)), uuid).get(Definition.TARGET)))
+        found.add(uuid);
+    if (found.size() == 1) return found.getFirst();
+    List<String> known =
+        (found.isEmpty() ? definitions.keySet() : found)
+            .stream()
+                .map(uuid -> "%s (%s)".formatted(definitions.get(uuid).volume(), uuid))
+                .toList();
+    throw new RefusedException(
+        (found.isEmpty()
+                ? Refusal.of(
+                    RefusalCode.NOT_FOUND, "no virtual machine '%s' is backed up".formatted(name))
+                : Refusal.of(
+                    RefusalCode.BAD_INPUT,
+                    "several virtual machines were backed up as '%s'".formatted(name)))
+            .found(known.isEmpty() ? "no virtual machine has been added" : Names.some(known))
+            .next(
+                "give the UUID instead of the name; 'backstay volume show' has it in the device"));
+  }
+
+  /** A machine may have been renamed between its oldest and its newest backup. */
+  private boolean hadName(Copies definitions) throws IOException, FailedStepException {
+    NavigableMap<Instant, Point> points = definitions.points();
+    if (points.isEmpty()) return false;
+    for (Instant time : new LinkedHashSet<>(List.of(points.lastKey(), points.firstKey())))
+      if (VirtualMachine.parse(definition(definitions, time).xml()).name().equals(name))
+        return true;
+    return false;
   }
 
   /**
    * A moment of the whole machine.
    *
    * @param disks those that it had then, and that are backed up
+   * @param newest time of the newest point of any disk that {@code --at} allows
    */
-  private record Moment(Instant time, Definition definition, Set<String> disks) {}
+  private record Moment(Instant time, Definition definition, Set<String> disks, Instant newest) {
+    VirtualMachine machine() throws IOException {
+      return VirtualMachine.parse(definition.xml());
+    }
+  }
 
   /**
    * The newest moment of which all disks have a point. Which disks the machine had then is in its
    * definition. That may be older: it is not read again if only the backup of a disk was repeated.
-   *
-   * @param file for the definition, for a short time
    */
-  private Moment moment(Map<String, Copies> copies, Path file)
+  private Moment moment(Map<String, Copies> copies)
       throws RefusedException, IOException, FailedStepException {
     Instant latest =
         at == null ? Instant.MAX : LocalTime.ofThisMachine().read(at, shell.time().now());
@@ -387,12 +467,13 @@ final class RestoreMachine extends ShellCommand {
     for (Map.Entry<Instant, Set<String>> moment : moments.descendingMap().entrySet()) {
       Instant time = definitions.points().floorKey(moment.getKey());
       if (time == null) break;
-      if (!known.containsKey(time)) known.put(time, definition(definitions, time, file));
+      if (!known.containsKey(time)) known.put(time, definition(definitions, time));
       Definition definition = known.get(time);
       Set<String> disks = new TreeSet<>(copies.keySet());
       disks.retainAll(
           VirtualMachine.parse(definition.xml()).disks().stream().map(Disk::target).toList());
-      if (disks.equals(moment.getValue())) return new Moment(moment.getKey(), definition, disks);
+      if (moment.getValue().containsAll(disks))
+        return new Moment(moment.getKey(), definition, moment.getValue(), moments.lastKey());
     }
     throw new RefusedException(
         Refusal.of(
@@ -404,8 +485,10 @@ final class RestoreMachine extends ShellCommand {
                     .formatted(copies.values().iterator().next().volume())));
   }
 
-  private Definition definition(Copies definitions, Instant time, Path file)
+  private Definition definition(Copies definitions, Instant time)
       throws IOException, FailedStepException {
+    // Not beside the disks: who can exchange a definition can run any program as root (rule U5).
+    Path file = shell.layout().restores().resolve(".%s.definition".formatted(definitions.volume()));
     Files.deleteIfExists(file); // left by a command that was killed
     restore(definitions, time, file);
     Definition definition = Definition.read(Files.readAllBytes(file));

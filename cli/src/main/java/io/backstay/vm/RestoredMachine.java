@@ -25,23 +25,27 @@ record RestoredMachine(
   /**
    * The original.
    *
-   * @param name when it was added; it may have another one now
+   * @param name that the operator typed; empty if that was the UUID
+   * @param formerName in the backup; used if this host does not have the machine
    */
-  static RestoredMachine original(Libvirt libvirt, String uuid, String name)
+  static RestoredMachine original(
+      Libvirt libvirt, String uuid, Optional<String> name, String formerName)
       throws RefusedException, IOException {
     Optional<VirtualMachine> there = libvirt.machine(uuid);
+    if (there.isPresent() && name.filter(typed -> !typed.equals(there.get().name())).isPresent())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the virtual machine has been renamed")
+              .attempted("restore %s in place".formatted(name.get()))
+              .found("it is now called " + there.get().name())
+              .next("if you mean that machine: backstay vm restore %s --in-place".formatted(uuid)));
     RestoredMachine original =
         new RestoredMachine(
             libvirt,
-            there.map(VirtualMachine::name).orElse(name),
+            there.map(VirtualMachine::name).or(() -> name).orElse(formerName),
             Optional.of(uuid),
             there.isPresent() ? Optional.of(libvirt.definition(uuid)) : Optional.empty());
     original.requireOff();
-    requireFreeName(
-        libvirt,
-        original.name,
-        original.uuid,
-        "restore it as a new one: --as " + name + "-restored");
+    requireFreeName(libvirt, original.name, original.uuid, "restore it as a new one: --as NAME");
     return original;
   }
 
@@ -83,7 +87,15 @@ record RestoredMachine(
   /** Gives it the disks. Those that it has now stay as they are. */
   void define(Definition then, Map<String, NewDisk> disks) throws RefusedException, IOException {
     requireOff(); // It may have been started while the data were copied.
-    libvirt.define(uuid.isPresent() ? then.withDisks(name, disks) : then.copy(name, disks));
+    libvirt.define(
+        uuid.isPresent() ? then.withDisks(name, disks, present()) : then.copy(name, disks));
+  }
+
+  /** Read again, because somebody may have attached a disk while the data was copied. */
+  private Optional<Definition> present() throws IOException {
+    return libvirt.machine(uuid.orElseThrow()).isPresent()
+        ? Optional.of(libvirt.definition(uuid.get()))
+        : Optional.empty();
   }
 
   /** As before {@link #define}. */

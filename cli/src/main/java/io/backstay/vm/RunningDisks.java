@@ -6,7 +6,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
-import io.backstay.vm.Libvirt.Described;
 import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -105,9 +104,8 @@ final class RunningDisks implements FrozenDisks {
    * @throws CannotFreezeException where the guest would be in danger
    */
   static RunningDisks freeze(
-      Libvirt libvirt, String owner, Described described, List<String> targets, String id)
+      Libvirt libvirt, String owner, VirtualMachine machine, List<String> targets, String id)
       throws IOException {
-    VirtualMachine machine = described.machine();
     requireSafe(libvirt, machine, targets);
     Map<String, Path> scratch = new TreeMap<>();
     for (String target : targets)
@@ -133,7 +131,7 @@ final class RunningDisks implements FrozenDisks {
     Bitmaps bitmaps = new Bitmaps(libvirt, machine, owner);
     RunningDisks disks = new RunningDisks(machine, socket, scratch, guard, bitmaps, id);
     try {
-      disks.reserve(libvirt, owner, described.sizes());
+      disks.reserve(libvirt, owner);
       bitmaps.begin(id, targets);
       if (QuietMoment.take(libvirt, machine, disks.description()))
         disks.consistency = Consistency.COMPLETE;
@@ -188,11 +186,11 @@ final class RunningDisks implements FrozenDisks {
     }
   }
 
-  private void reserve(Libvirt libvirt, String owner, Map<String, Long> sizes) throws IOException {
+  private void reserve(Libvirt libvirt, String owner) throws IOException {
     for (Map.Entry<String, Path> one : scratch.entrySet()) {
       Path file = one.getValue();
       deleteLeft(file, owner);
-      long bytes = sizes.getOrDefault(one.getKey(), 0L);
+      long bytes = libvirt.size(new VmDisk(machine.uuid(), one.getKey())).orElse(0L);
       long reserved = bytes + bytes / TABLES_PART + TABLES_BYTES;
       if (Files.getFileStore(file.getParent()).getUsableSpace() < reserved)
         throw noRoom(file, reserved);

@@ -37,12 +37,14 @@ final class StoppedDisks implements FrozenDisks {
       shift 2
       while [ $# -gt 0 ]; do
         if ! "$nbd" --fork --pid-file="$directory/$1.pid" --socket="$directory/$1" \
+            --object "secret,id=key,format=base64,file=$directory/$1.key" \
             --persistent --shared=0 --read-only --export-name="$1" --image-opts "$2" 2>&1; then
           end
           exit 1
         fi
         shift 2
       done
+      rm -f -- "$directory"/*.key
       echo ready
       timeout -s KILL 2d cat >/dev/null
       end
@@ -76,20 +78,22 @@ final class StoppedDisks implements FrozenDisks {
   static StoppedDisks show(
       Libvirt libvirt, Devices files, VirtualMachine machine, List<String> targets)
       throws IOException {
-    Path directory = Files.createTempDirectory("backstay-vm-");
-    List<String> arguments =
-        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
+    Map<String, String> passphrases = new TreeMap<>();
     Map<String, ChangeStamp> before = new TreeMap<>();
     for (String target : targets) {
       Disk disk = machine.disk(target).orElseThrow();
-      String source = disk.source().orElseThrow(() -> notHere(machine, target));
+      passphrases.put(target, passphrase(libvirt, machine, disk));
+      String source = disk.source().orElseThrow();
       before.put(source, files.changeStamp(source));
-      arguments.add(target);
-      arguments.add(
-          "driver=%s,force-share=on,file.filename=%s"
-              .formatted(disk.format(), source.replace(",", ",,")));
     }
     boolean wasShutDown = libvirt.wasShutDown(machine.uuid());
+    Path directory = Files.createTempDirectory("backstay-vm-");
+    List<String> arguments =
+        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
+    for (String target : targets) {
+      Files.writeString(directory.resolve(target + ".key"), passphrases.get(target));
+      arguments.addAll(List.of(target, imageOptions(machine.disk(target).orElseThrow())));
+    }
     GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
     StoppedDisks disks =
         new StoppedDisks(libvirt, files, machine, directory, guard, before, wasShutDown);
@@ -103,11 +107,26 @@ final class StoppedDisks implements FrozenDisks {
     return disks;
   }
 
-  private static CannotFreezeException notHere(VirtualMachine machine, String target) {
-    return new CannotFreezeException(
-        "%s of %s is not a file or device of this host, and the VM is off"
-            .formatted(target, machine.name()),
-        "start it: virsh start " + machine.name());
+  /**
+   * The passphrase that qemu-nbd needs for a disk, in Base64; empty if it is not encrypted.
+   *
+   * @throws CannotFreezeException if qemu-nbd could not read the bytes that the guest sees
+   */
+  static String passphrase(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
+    if (disk.obstacle().isPresent())
+      throw new CannotFreezeException(
+          "%s of %s cannot be read while the VM is off: %s"
+              .formatted(disk.target(), machine.name(), disk.obstacle().get()),
+          "start it: virsh start " + machine.name());
+    return disk.secret().isPresent() ? libvirt.passphrase(machine, disk.secret().get()) : "";
+  }
+
+  private static String imageOptions(Disk disk) {
+    String driver = disk.format();
+    if (disk.secret().isPresent())
+      driver = driver.equals("raw") ? "luks,key-secret=key" : driver + ",encrypt.key-secret=key";
+    return "driver=%s,force-share=on,file.filename=%s"
+        .formatted(driver, disk.source().orElseThrow().replace(",", ",,"));
   }
 
   @Override

@@ -31,6 +31,9 @@ record VirtualMachine(
    * @param index of its source in QEMU: another one after a snapshot; empty while it is off
    * @param alias its name in QEMU; empty while the machine is off
    * @param hasIoThread whether a thread of its own does its IO
+   * @param isEncrypted whether QEMU decrypts it, or a file below it, for the guest
+   * @param secret UUID of the libvirt secret that unlocks the source; empty if it needs none
+   * @param obstacle why only the machine's own QEMU can read the disk; empty if qemu-nbd can
    */
   record Disk(
       String target,
@@ -38,7 +41,10 @@ record VirtualMachine(
       String format,
       Optional<String> index,
       Optional<String> alias,
-      boolean hasIoThread) {}
+      boolean hasIoThread,
+      boolean isEncrypted,
+      Optional<String> secret,
+      Optional<String> obstacle) {}
 
   VirtualMachine {
     disks = List.copyOf(disks);
@@ -69,13 +75,29 @@ record VirtualMachine(
 
   private static Disk disk(Element disk) {
     Optional<Element> source = first(disk, "source");
+    Optional<String> path = attribute(source, "file").or(() -> attribute(source, "dev"));
+    Optional<String> secret =
+        first(disk, "encryption")
+            .or(() -> source.flatMap(its -> first(its, "encryption")))
+            .filter(encryption -> encryption.getAttribute("format").equals("luks"))
+            .flatMap(encryption -> attribute(first(encryption, "secret"), "uuid"));
+    int encryptions = elements(disk, "encryption").size();
+    Optional<String> obstacle = Optional.empty();
+    if (path.isEmpty()) obstacle = Optional.of("it is not given as a file or device of this host");
+    else if (!elements(disk, "slices").isEmpty()) obstacle = Optional.of("it is a slice of a file");
+    else if (encryptions > secret.stream().count())
+      obstacle =
+          Optional.of("only LUKS with a secret's UUID is supported, and not in backing files");
     return new Disk(
         attribute(first(disk, "target"), "dev").orElse(""),
-        attribute(source, "file").or(() -> attribute(source, "dev")),
+        path,
         attribute(first(disk, "driver"), "type").orElse("raw"),
         attribute(source, "index"),
         attribute(first(disk, "alias"), "name"),
-        attribute(first(disk, "driver"), "iothread").isPresent());
+        attribute(first(disk, "driver"), "iothread").isPresent(),
+        encryptions > 0,
+        secret,
+        obstacle);
   }
 
   private static Optional<String> attribute(Optional<Element> element, String name) {

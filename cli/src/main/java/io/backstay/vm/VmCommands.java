@@ -10,10 +10,13 @@ import io.backstay.command.ShellCommand;
 import io.backstay.command.Tools;
 import io.backstay.group.GroupFile;
 import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.UnusablePathException;
 import io.backstay.status.StatusReport;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
@@ -28,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -76,14 +80,15 @@ public final class VmCommands {
     /**
      * @param volume by which the disk is backed up
      * @param newestRestorable of that volume
+     * @param problem why libvirt cannot open the disk; then its size is 0
      */
     record ListedDisk(
         String target,
         long sizeBytes,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> source,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> volume,
-        @JsonInclude(JsonInclude.Include.NON_ABSENT)
-            Optional<StatusReport.Newest> newestRestorable) {}
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<StatusReport.Newest> newestRestorable,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> problem) {}
 
     record Listed(String name, String uuid, boolean running, List<ListedDisk> disks) {}
 
@@ -97,25 +102,34 @@ public final class VmCommands {
           volumes.put(volume.device(), volume);
         List<Listed> machines = new ArrayList<>();
         for (VirtualMachine machine : libvirt.machines())
-          machines.add(listed(machine, libvirt.sizes(machine.uuid()), volumes));
+          machines.add(listed(libvirt, machine, volumes));
         shell.output().list(machines, () -> text(machines));
         return 0;
       }
     }
 
     private static Listed listed(
-        VirtualMachine machine, Map<String, Long> sizes, Map<String, StatusReport.Volume> volumes) {
+        Libvirt libvirt, VirtualMachine machine, Map<String, StatusReport.Volume> volumes)
+        throws IOException {
       List<ListedDisk> disks = new ArrayList<>();
       for (Disk disk : machine.disks()) {
-        Optional<StatusReport.Volume> volume =
-            Optional.ofNullable(volumes.get(new VmDisk(machine.uuid(), disk.target()).path()));
+        VmDisk identity = new VmDisk(machine.uuid(), disk.target());
+        Optional<StatusReport.Volume> volume = Optional.ofNullable(volumes.get(identity.path()));
+        long size = 0;
+        Optional<String> problem = Optional.empty();
+        try {
+          size = libvirt.size(identity).orElse(0L);
+        } catch (UnusablePathException e) {
+          problem = Optional.of(e.getMessage());
+        }
         disks.add(
             new ListedDisk(
                 disk.target(),
-                sizes.getOrDefault(disk.target(), 0L),
+                size,
                 disk.source(),
                 volume.map(StatusReport.Volume::name),
-                volume.flatMap(StatusReport.Volume::newestRestorable)));
+                volume.flatMap(StatusReport.Volume::newestRestorable),
+                problem));
       }
       return new Listed(machine.name(), machine.uuid(), machine.isRunning(), disks);
     }
@@ -129,11 +143,16 @@ public final class VmCommands {
               machine.name(),
               machine.running() ? "running" : "off",
               disk.target(),
-              Quantity.bytes(disk.sizeBytes()),
+              disk.problem().isPresent() ? null : Quantity.bytes(disk.sizeBytes()),
               disk.volume().orElse(null),
               disk.newestRestorable().map(point -> Quantity.time(point.time())).orElse(null));
       }
-      return table.toString();
+      return table
+          + machines.stream()
+              .flatMap(machine -> machine.disks().stream())
+              .flatMap(disk -> disk.problem().stream())
+              .map("%n! %s"::formatted)
+              .collect(Collectors.joining());
     }
   }
 
@@ -188,23 +207,27 @@ public final class VmCommands {
       in(shell);
     }
 
-    record Added(String vm, List<String> volumes) {}
+    /**
+     * @param warnings for people: how the backup differs from what one might expect
+     */
+    record Added(
+        String vm,
+        List<String> volumes,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> warnings) {}
 
     @Override
     public Integer call() throws Exception {
       VirtualMachine machine = machine();
       GroupFile group = shell.group();
-      String policy = name(machine.name(), Names.CHARACTERS_MAX);
+      List<String> warnings = examine(machine);
+      String policy;
       List<String> volumes = new ArrayList<>();
       List<String> uncovered;
       try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
+        VolumeNames names = new VolumeNames(connection.servers(group).catalog().volumes().values());
+        policy = names.prefix(machine);
         Map<String, String> known = new TreeMap<>();
-        connection
-            .servers(group)
-            .catalog()
-            .volumes()
-            .values()
-            .forEach(record -> known.put(record.device(), record.volume()));
+        for (ProtectionRecord record : names.all()) known.put(record.device(), record.volume());
         RunStarter starter = new RunStarter(shell.forStep(), connection, group);
         // Disks that were added earlier come first: the others get their archives and moments.
         Set<String> wanted =
@@ -214,7 +237,7 @@ public final class VmCommands {
         wanted.add(Definition.TARGET);
         for (String target : wanted) {
           String path = new VmDisk(machine.uuid(), target).path();
-          String volume = known.getOrDefault(path, volume(machine.name(), target));
+          String volume = known.getOrDefault(path, VolumeNames.volume(policy, target));
           if (!known.containsKey(path)) {
             int exit = starter.run(input(volume, path), RunStarter.Stay.FOLLOW, _ -> "");
             if (exit != 0) return exit;
@@ -234,12 +257,13 @@ public final class VmCommands {
             .say(
                 "policy %s does not back up %s. Remove it, and add it again with: --volumes %s"
                     .formatted(policy, String.join(", ", uncovered), all));
+      for (String warning : warnings) shell.output().say("warning: " + warning);
       int exit = interval == null ? 0 : backUp(policy, all);
       if (exit != 0) return exit;
       shell
           .output()
           .object(
-              new Added(machine.name(), volumes),
+              new Added(machine.name(), volumes, warnings),
               () ->
                   "%s: %s; %s"
                       .formatted(
@@ -250,6 +274,41 @@ public final class VmCommands {
                               : "backed up every " + interval));
       RetentionSurvey.tell(shell, volumes);
       return 0;
+    }
+
+    /**
+     * Checks the disks before the first one is added, and returns warnings.
+     *
+     * @throws RefusedException if a disk cannot be backed up now
+     */
+    private List<String> examine(VirtualMachine machine) throws RefusedException, IOException {
+      Libvirt libvirt = libvirt(shell);
+      List<String> warnings = new ArrayList<>();
+      for (String target : wanted(machine)) {
+        Disk disk = machine.disk(target).orElseThrow();
+        if (disk.isEncrypted())
+          warnings.add(
+              "%s is encrypted, but its backups and restored disks are not: they contain what the guest sees"
+                  .formatted(target));
+        try {
+          StoppedDisks.passphrase(libvirt, machine, disk);
+          libvirt.size(new VmDisk(machine.uuid(), target));
+        } catch (CannotFreezeException e) {
+          if (!machine.isRunning()) throw unreadable(e, e.next());
+          warnings.add("backups will fail while the VM is off. " + e.getMessage());
+        } catch (UnusablePathException e) {
+          throw unreadable(e, "repair the disk, or name the other disks with --disk");
+        }
+      }
+      return warnings;
+    }
+
+    private RefusedException unreadable(IOException cause, String next) {
+      return new RefusedException(
+          Refusal.of(RefusalCode.UNSUPPORTED, "a disk cannot be backed up")
+              .attempted("add the virtual machine " + name)
+              .found(cause.getMessage())
+              .next(next));
     }
 
     /** Volumes that this policy leaves out, for example a new disk; none if it does not exist. */
@@ -322,16 +381,6 @@ public final class VmCommands {
           null,
           null,
           null);
-    }
-
-    static String volume(String machine, String target) {
-      return name(machine, Names.CHARACTERS_MAX - target.length() - 1) + "-" + target;
-    }
-
-    /** Names of virtual machines may have characters that those of volumes have not. */
-    private static String name(String machine, int charactersMax) {
-      String name = machine.replaceAll("[^A-Za-z0-9_-]", "-").replaceAll("^[_-]+", "");
-      return Names.shortened(name.isEmpty() ? "vm" : name, charactersMax);
     }
   }
 }

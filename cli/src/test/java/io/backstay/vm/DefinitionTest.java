@@ -13,6 +13,9 @@ import org.junit.jupiter.api.Test;
 
 /** What libvirt says of a running machine (rules V6, V8 and V9). */
 class DefinitionTest {
+  private static final Map<String, NewDisk> RESTORED =
+      Map.of("vda", new NewDisk(Path.of("/srv/new/vda.img"), Optional.empty()));
+
   private static final String XML =
       """
       <domain type='kvm' id='7'>
@@ -75,13 +78,74 @@ class DefinitionTest {
   void theOriginalWithRestoredDisksIsTheSameMachine() throws Exception {
     Path disk = Path.of("/srv/new/web-vda.img");
     Definition restored =
-        new Definition(XML).withDisks("web2", Map.of("vda", new NewDisk(disk, Optional.empty())));
+        new Definition(XML)
+            .withDisks(
+                "web2",
+                Map.of("vda", new NewDisk(disk, Optional.empty())),
+                Optional.of(new Definition(XML)));
     VirtualMachine machine = VirtualMachine.parse(restored.xml());
     assertThat(machine.name()).isEqualTo("web2");
     assertThat(machine.uuid()).startsWith("be1293b6");
     assertThat(machine.disk("vda").orElseThrow().source()).contains(disk.toString());
     assertThat(machine.disk("vdb").orElseThrow().source()).contains("/dev/vg0/data");
     assertThat(restored.xml()).contains("52:54:00", "web_VARS").doesNotContain("snap1", "<link");
+  }
+
+  @Test
+  void drivesThatAreNotRestoredStayAsTheyAreNow() throws Exception {
+    String now =
+        XML.replace("/dev/vg0/data", "/dev/vg0/snapshot")
+            .replace(
+                "<target dev='sda' bus='sata'/><readonly/>",
+                "<source file='/new.iso'/><target dev='sdb' bus='sata'/><readonly/>");
+
+    Definition restored =
+        new Definition(XML).withDisks("web", RESTORED, Optional.of(new Definition(now)));
+
+    assertThat(restored.xml())
+        .contains("/dev/vg0/snapshot", "/new.iso")
+        .doesNotContain("/dev/vg0/data", "\"sda\"");
+  }
+
+  @Test
+  void aMachineThatNoLongerExistsGetsOnlyRestoredDisks() throws Exception {
+    Definition restored = new Definition(XML).withDisks("web", RESTORED, Optional.empty());
+
+    assertThat(VirtualMachine.parse(restored.xml()).disks())
+        .extracting(Disk::target)
+        .containsExactly("vda");
+  }
+
+  @Test
+  void theBackupHasTheDisksOfTheRunningMachine() throws Exception {
+    Definition running = new Definition(XML.replace("'vdb'", "'vdc'"));
+
+    Definition stored = new Definition(XML).withTargetsOf(running);
+
+    assertThat(VirtualMachine.parse(stored.xml()).disks())
+        .extracting(Disk::target)
+        .containsExactly("vda", "vdc");
+  }
+
+  @Test
+  void aRestoredDiskIsAttachedEvenIfTheDefinitionIsOlder() throws Exception {
+    Definition copy = new Definition(XML.replace("'vda'", "'vdc'")).copy("test", RESTORED);
+
+    assertThat(VirtualMachine.parse(copy.xml()).disk("vda").orElseThrow().source())
+        .contains("/srv/new/vda.img");
+  }
+
+  @Test
+  void anEncryptedBackingFileCannotBeReadWhileTheMachineIsOff() throws Exception {
+    String luks = "<encryption format='luks'><secret type='passphrase' uuid='1'/></encryption>";
+    VirtualMachine machine =
+        VirtualMachine.parse(
+            XML.replace("<format type='qcow2'/>", luks)
+                .replace("<target dev='vdb'", luks + "<target dev='vdb'"));
+
+    assertThat(machine.disk("vda").orElseThrow().obstacle()).isPresent();
+    assertThat(machine.disk("vdb").orElseThrow().obstacle()).isEmpty();
+    assertThat(machine.disk("vdb").orElseThrow().secret()).contains("1");
   }
 
   /** Rule V9. */

@@ -43,6 +43,18 @@ final class MachineGroup implements AutoCloseable {
 
   /** In a process of its own, which finds the test's {@code virsh}, and whose servers do. */
   JsonNode other(String... arguments) throws Exception {
+    int exit = exit(arguments);
+    assertThat(exit).as(Files.readString(directory.resolve("err"))).isZero();
+    return Cbor.json().readTree(directory.resolve("out").toFile());
+  }
+
+  /** Like {@link #other}, for a command that must fail. Returns all of its output. */
+  String refused(String... arguments) throws Exception {
+    assertThat(exit(arguments)).isNotZero();
+    return Files.readString(directory.resolve("out")) + Files.readString(directory.resolve("err"));
+  }
+
+  private int exit(String... arguments) throws Exception {
     List<String> line = new ArrayList<>(Launch.asThisProcess().backstay());
     line.addAll(List.of("-o", "json"));
     line.addAll(List.of(arguments));
@@ -52,8 +64,8 @@ final class MachineGroup implements AutoCloseable {
         new ProcessBuilder(line).redirectOutput(out.toFile()).redirectError(err.toFile());
     builder.environment().put("PATH", machine.path());
     builder.environment().put("BACKSTAY_DIR", directory.resolve("group").toString());
-    assertThat(builder.start().waitFor()).as(Files.readString(err)).isZero();
-    return Cbor.json().readTree(out.toFile());
+    builder.environment().put("LC_ALL", "C.UTF-8");
+    return builder.start().waitFor();
   }
 
   /** SIGKILL. Its supervisor starts the server again. */

@@ -291,7 +291,7 @@ class RunningDisksTest {
   void aRunningMachineDoesNotGetOtherDisks() throws Exception {
     Libvirt libvirt = new Libvirt(new Tools(machine.path()));
     String uuid = machine.virsh("domuuid", "web");
-    assertThatThrownBy(() -> RestoredMachine.original(libvirt, uuid, "web"))
+    assertThatThrownBy(() -> RestoredMachine.original(libvirt, uuid, Optional.of("web"), "web"))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("must be off");
   }
