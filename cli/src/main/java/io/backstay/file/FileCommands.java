@@ -82,7 +82,7 @@ public final class FileCommands {
   /** Accepts paths as the guest writes them: "/etc/fstab", "etc/", "\\Users\\anna". */
   static String normal(String path) {
     List<String> names =
-        List.of(path.replace('\\', '/').split("/")).stream()
+        List.of(path.split(path.contains("/") ? "/" : "\\\\")).stream()
             .filter(name -> !name.isEmpty() && !name.equals("."))
             .toList();
     if (names.contains(".."))
@@ -197,7 +197,7 @@ public final class FileCommands {
     private Path to;
 
     /**
-     * @param problem which data are missing or incomplete because the file system is damaged
+     * @param problem which data are missing or incomplete
      */
     record Got(
         String volume,
@@ -222,7 +222,7 @@ public final class FileCommands {
                 wanted.isEmpty() ? place.volume : wanted.substring(wanted.lastIndexOf('/') + 1);
             try (Extraction extraction =
                 Extraction.to(files.stranger(), to.toAbsolutePath().normalize(), name)) {
-              Copied copied = extraction.copy(files.reader(found.partition()), wanted);
+              Copied copied = extraction.copy(files.reader(found.partition()), found.path());
               Got got =
                   new Got(
                       place.volume,
@@ -248,9 +248,7 @@ public final class FileCommands {
               got.files() == 1 ? "" : "s",
               Quantity.bytes(got.bytes()),
               Quantity.times(point.chosen().words()),
-              got.problem()
-                  .map("%nThe file system is damaged, so something is missing: %s"::formatted)
-                  .orElse(""));
+              got.problem().map("%nThe copy is incomplete: %s"::formatted).orElse(""));
     }
   }
 }

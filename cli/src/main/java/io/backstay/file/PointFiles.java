@@ -8,7 +8,9 @@ import io.backstay.seam.Time;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +19,9 @@ import java.util.stream.Collectors;
 
 /** The file systems of a point that is served over NBD. */
 final class PointFiles implements Closeable {
+  /** The limit of Linux for one path; it ends loops of links. */
+  private static final int LINKS_MAX = 40;
+
   private final Tools tools;
   private final UnprivilegedUser stranger;
   private final ShownDisk shown;
@@ -55,6 +60,7 @@ final class PointFiles implements Closeable {
   /**
    * A path in one of the file systems.
    *
+   * @param path without symbolic links among its directories
    * @param entries of the directory, or the file itself
    */
   record Found(Partition partition, String path, List<FileEntry> entries) {}
@@ -87,15 +93,17 @@ final class PointFiles implements Closeable {
         readable().stream().filter(one -> wanted == null || one.number() == wanted).toList();
     for (Partition partition : searched) {
       try {
-        Optional<List<FileEntry>> entries = list(partition, path);
-        if (entries.isPresent()) found.add(new Found(partition, path, entries.get()));
+        lookUp(partition, path).ifPresent(found::add);
       } catch (IOException e) {
         troubles.add("partition %d: %s".formatted(partition.number(), e.getMessage()));
       } catch (RefusedException e) {
-        troubles.add("partition %d: %s".formatted(partition.number(), e.refusal().next()));
+        if (searched.size() == 1) throw e;
+        troubles.add(
+            "partition %d: %s; %s"
+                .formatted(partition.number(), e.refusal().message(), e.refusal().next()));
       }
     }
-    if (found.size() == 1) return found.getFirst();
+    if (found.size() == 1 && troubles.isEmpty()) return found.getFirst();
     String attempted = "find /%s in the point".formatted(path);
     if (found.size() > 1)
       throw new RefusedException(
@@ -106,6 +114,15 @@ final class PointFiles implements Closeable {
                       .map(its -> "partition %d".formatted(its.partition().number()))
                       .collect(Collectors.joining(", ")))
               .next("choose one with --partition N"));
+    if (found.size() == 1)
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.BAD_INPUT, "a partition that cannot be read may have this path, too")
+              .attempted(attempted)
+              .found(String.join(System.lineSeparator(), troubles))
+              .next(
+                  "if you mean the one that was found: --partition "
+                      + found.getFirst().partition().number()));
     if (searched.isEmpty())
       throw new RefusedException(
           Refusal.of(RefusalCode.UNSUPPORTED, "there is no file system that can be read")
@@ -124,6 +141,42 @@ final class PointFiles implements Closeable {
             .next("see what is there: backstay file list NAME"));
   }
 
+  /**
+   * Follows symbolic links among the directories of a path, as the guest would, but never out of
+   * the partition. If the path itself is a link, that link is the result.
+   */
+  private Optional<Found> lookUp(Partition partition, String path)
+      throws IOException, InterruptedException, RefusedException {
+    Optional<List<FileEntry>> entries = list(partition, path);
+    if (entries.isPresent()) return Optional.of(new Found(partition, path, entries.get()));
+    Deque<String> ahead = new ArrayDeque<>(List.of(path.split("/")));
+    List<String> passed = new ArrayList<>();
+    for (int links = 0; links <= LINKS_MAX; ) {
+      String name = ahead.removeFirst();
+      if (name.isEmpty() || name.equals(".")) continue;
+      if (name.equals("..")) {
+        if (!passed.isEmpty()) passed.removeLast();
+        continue;
+      }
+      passed.add(name);
+      String at = String.join("/", passed);
+      entries = list(partition, at);
+      if (entries.isEmpty() || ahead.isEmpty())
+        return entries.map(its -> new Found(partition, at, its));
+      Optional<String> link =
+          entries.get().stream()
+              .filter(entry -> entry.path().equals(at))
+              .flatMap(entry -> entry.link().stream())
+              .findFirst();
+      if (link.isEmpty()) continue;
+      links++;
+      passed.removeLast();
+      if (link.get().startsWith("/")) passed.clear();
+      List.of(link.get().split("/")).reversed().forEach(ahead::addFirst);
+    }
+    return Optional.empty();
+  }
+
   /** Repairs a damaged file system if possible. Only the export changes, not the point. */
   private Optional<List<FileEntry>> list(Partition partition, String path)
       throws IOException, InterruptedException, RefusedException {
@@ -131,7 +184,7 @@ final class PointFiles implements Closeable {
     try {
       return reader.list(path);
     } catch (IOException e) {
-      if (!isExt(partition) || !tools.has("e2fsck")) throw e;
+      if (!isExt(partition)) throw e;
       Path file = file(partition);
       stranger.run(file.getParent(), _ -> {}, "e2fsck", "-f", "-y", file.toString());
       return reader.list(path);
@@ -159,8 +212,8 @@ final class PointFiles implements Closeable {
     Path file = file(partition);
     FileSystemReader reader;
     if (partition.type().equals(Optional.of(Xfs.TYPE))) {
-      tools.require(Xfs.PACKAGE, "xfs_db");
-      reader = new Xfs(stranger, file);
+      tools.require(Xfs.PACKAGE, "xfs_db", "xfs_logprint");
+      reader = Xfs.open(stranger, file);
     } else {
       if (isExt(partition)) replayJournal(file);
       String program = tools.has("7zz") ? "7zz" : "7z";
@@ -183,13 +236,11 @@ final class PointFiles implements Closeable {
 
   /**
    * Applies the journal, because it contains the newest changes if the machine was running. The
-   * changes go to the file of the export, not to the point. Without e2fsck, or if the journal is
-   * damaged, the older state is read.
+   * changes go to the file of the export, not to the point.
    */
-  private void replayJournal(Path file) throws IOException, InterruptedException {
-    if (tools.has("e2fsck"))
-      stranger.run(
-          file.getParent(), _ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
+  private void replayJournal(Path file) throws IOException, InterruptedException, RefusedException {
+    tools.require("e2fsprogs", "e2fsck");
+    stranger.run(file.getParent(), _ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
   }
 
   UnprivilegedUser stranger() {

@@ -1,8 +1,10 @@
 package io.backstay.file;
 
 import io.backstay.file.FileEntry.Kind;
+import io.backstay.model.Names;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -13,6 +15,7 @@ import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoField;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -52,6 +55,11 @@ final class SevenZip implements FileSystemReader {
 
   @Override
   public Optional<List<FileEntry>> list(String path) throws IOException, InterruptedException {
+    Listing listing = listing(path);
+    return listing.found ? Optional.of(listing.entries) : Optional.empty();
+  }
+
+  private Listing listing(String path) throws IOException, InterruptedException {
     Listing listing = new Listing(path);
     List<String> command = new ArrayList<>(List.of("l", "-slt", "-spd", "--", disk.toString()));
     if (!path.isEmpty()) command.add(path);
@@ -59,19 +67,52 @@ final class SevenZip implements FileSystemReader {
         stranger.run(disk.getParent(), listing::line, program, command.toArray(String[]::new));
     if (!listing.began)
       throw new IOException("7-Zip cannot read the file system: " + ended.reason());
-    return listing.found ? Optional.of(listing.entries) : Optional.empty();
+    return listing;
   }
 
   @Override
   public Optional<String> extract(String path, Path into) throws IOException, InterruptedException {
-    List<String> command = new ArrayList<>(List.of("x", "-y", "-bd", "-bso0", "-spd", "-snld"));
+    // 7-Zip refuses links that lead through other links. So if it lists the links, they are created
+    // here, after all files. That way, no file is written through a link either.
+    Listing listing = listing(path);
+    String links = listing.links.isEmpty() ? "-snld" : "-snl-";
+    List<String> command = new ArrayList<>(List.of("x", "-y", "-bd", "-bso0", "-spd", links));
     for (String own : OWN) command.add("-x!" + own);
     command.addAll(List.of("--", disk.toString()));
     if (!path.isEmpty()) command.add(path);
     UnprivilegedUser.Ended ended =
         stranger.run(into, _ -> {}, program, command.toArray(String[]::new));
-    asTheyWere(into.toRealPath());
-    return ended.exit() == 0 ? Optional.empty() : Optional.of(ended.reason());
+    Path root = into.toRealPath();
+    asTheyWere(root);
+    List<String> problems =
+        new ArrayList<>(ended.exit() == 0 ? List.of() : List.of(ended.reason()));
+    for (String special : listing.special) {
+      Optional<Path> placeholder = inside(root, special);
+      if (placeholder.isPresent()) Files.deleteIfExists(placeholder.get());
+    }
+    for (Map.Entry<String, String> link : listing.links.entrySet()) {
+      Optional<Path> place = inside(root, link.getKey());
+      if (place.isEmpty()) problems.add("the link /%s was not created".formatted(link.getKey()));
+      else {
+        Files.deleteIfExists(place.get());
+        Files.createSymbolicLink(place.get(), Path.of(link.getValue()));
+      }
+    }
+    return problems.isEmpty() ? Optional.empty() : Optional.of(Names.some(problems));
+  }
+
+  /**
+   * The place of an entry in the copy, with its directories. Empty if the name would lead outside.
+   */
+  private static Optional<Path> inside(Path root, String entry) throws IOException {
+    Path at = root;
+    for (String name : entry.split("/")) {
+      if (name.isEmpty() || name.equals("..") || name.equals(".")) return Optional.empty();
+      if (!Files.exists(at, LinkOption.NOFOLLOW_LINKS)) Files.createDirectory(at);
+      if (!Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS)) return Optional.empty();
+      at = at.resolve(name);
+    }
+    return Optional.of(at);
   }
 
   /** 7-Zip puts the directory of the copy in front of links that begin with a slash. */
@@ -95,6 +136,13 @@ final class SevenZip implements FileSystemReader {
     private final String below;
     private final Map<String, String> fields = new HashMap<>();
     private final List<FileEntry> entries = new ArrayList<>();
+
+    /** The targets of all symbolic links at any depth, by path. */
+    private final Map<String, String> links = new LinkedHashMap<>();
+
+    /** Devices, pipes and sockets at any depth. 7-Zip would extract them as empty files. */
+    private final List<String> special = new ArrayList<>();
+
     private boolean began;
     private boolean found;
 
@@ -121,14 +169,18 @@ final class SevenZip implements FileSystemReader {
     private void add(String entry) {
       boolean isItself = entry.equals(path);
       found |= isItself || entry.startsWith(below);
-      boolean isDirectory = "+".equals(fields.get("Folder"));
+      Optional<String> link =
+          Optional.ofNullable(fields.get("Symbolic Link")).filter(to -> !to.isEmpty());
+      boolean isDirectory = link.isEmpty() && "+".equals(fields.get("Folder"));
       boolean isListed =
           isItself
               ? !isDirectory
               : entry.startsWith(below) && entry.indexOf('/', below.length()) < 0;
+      if (isItself || entry.startsWith(below)) {
+        link.ifPresent(to -> links.put(entry, to));
+        if (fields.getOrDefault("Mode", "").matches("[bcps].*")) special.add(entry);
+      }
       if (!isListed || OWN.contains(entry)) return;
-      Optional<String> link =
-          Optional.ofNullable(fields.get("Symbolic Link")).filter(to -> !to.isEmpty());
       entries.add(
           new FileEntry(
               entry,

@@ -1,6 +1,9 @@
 package io.backstay.file;
 
 import io.backstay.file.FileEntry.Kind;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -24,13 +27,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
  * Reads files of XFS. {@code xfs_db} prints the metadata, and this class reads the data from the
- * extents listed there. Changes that are only in the log of the file system are missing: those of
- * the last half minute before the point, if the file system was in use.
+ * extents listed there. It cannot replay the log, so it refuses a file system whose log has
+ * changes: stale metadata can point to blocks that now belong to another file.
  */
 final class Xfs implements FileSystemReader {
   static final String TYPE = "xfs";
@@ -50,15 +54,51 @@ final class Xfs implements FileSystemReader {
       Pattern.compile(
           "data offset (\\d+) startblock \\d+ \\((\\d+)/(\\d+)\\) count (\\d+) flag (\\d)");
 
+  /** "INO: cnt:3 total:3", in the output of {@code xfs_logprint -t}. */
+  private static final Pattern LOG_ITEM = Pattern.compile("\\S.*: cnt:\\d+ total:");
+
+  private static final Pattern LOGGED_SUPERBLOCK = Pattern.compile("start blkno:0x0\\s");
+
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("EEE MMM d HH:mm:ss yyyy", Locale.US);
 
   private final UnprivilegedUser stranger;
   private final Path disk;
 
-  Xfs(UnprivilegedUser stranger, Path disk) {
+  private Xfs(UnprivilegedUser stranger, Path disk) {
     this.stranger = stranger;
     this.disk = disk;
+  }
+
+  /**
+   * @throws RefusedException {@code unsupported} unless the log is known to change no file. That is
+   *     so after an unmount or a freeze, which leave at most copies of the superblock in it
+   */
+  static Xfs open(UnprivilegedUser stranger, Path disk)
+      throws IOException, InterruptedException, RefusedException {
+    AtomicLong changes = new AtomicLong();
+    UnprivilegedUser.Ended ended =
+        stranger.run(
+            disk.getParent(),
+            line -> {
+              if (LOG_ITEM.matcher(line).lookingAt()) changes.incrementAndGet();
+              if (LOGGED_SUPERBLOCK.matcher(line).find()) changes.decrementAndGet();
+            },
+            "xfs_logprint",
+            "-t",
+            disk.toString());
+    if (ended.exit() == 0 && changes.get() == 0) return new Xfs(stranger, disk);
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.UNSUPPORTED,
+                "the log of this XFS must be replayed before files can be read")
+            .attempted("read files of XFS")
+            .found(
+                ended.exit() == 0
+                    ? "it was in use when the point was taken"
+                    : "its log cannot be read: " + ended.reason())
+            .next(
+                "restore the point to a file with 'backstay restore', and mount that file: the kernel replays the log"));
   }
 
   private record Named(String name, long inode, Kind kind) {}

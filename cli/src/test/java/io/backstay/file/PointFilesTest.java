@@ -56,6 +56,15 @@ class PointFilesTest {
     Files.writeString(root.resolve("etc/fstab"), "UUID=1 / ext4\n");
     Files.write(root.resolve("etc/ssh/key"), new byte[300_000]);
     Files.createSymbolicLink(root.resolve("etc/link"), Path.of("/etc/fstab"));
+    Path certificates = Files.createDirectories(root.resolve("usr/lib/certs"));
+    Files.writeString(certificates.resolve("ca.crt"), "certificate");
+    Files.createSymbolicLink(certificates.resolve("ca.pem"), Path.of("ca.crt"));
+    for (String name : List.of("0.0", "x.0"))
+      Files.createSymbolicLink(certificates.resolve(name), Path.of("ca.pem"));
+    tools.run("mkfifo", certificates.resolve("pipe").toString());
+    Files.createSymbolicLink(root.resolve("lib"), Path.of("usr/lib"));
+    Files.createSymbolicLink(root.resolve("home/certs"), Path.of("/lib/../lib/certs"));
+    Files.createSymbolicLink(root.resolve("loop"), Path.of("loop"));
     Path disk = image("disk", 100);
     tools.run(
         "sh",
@@ -118,7 +127,7 @@ class PointFilesTest {
     Found found = from.find(path, null);
     String name = path.substring(path.lastIndexOf('/') + 1);
     try (Extraction extraction = Extraction.to(from.stranger(), to, name)) {
-      return extraction.copy(from.reader(found.partition()), path);
+      return extraction.copy(from.reader(found.partition()), found.path());
     }
   }
 
@@ -165,6 +174,46 @@ class PointFilesTest {
     get(files, "home/Grüße an alle", to);
     assertThat(to.resolve("Grüße an alle")).isEmptyDirectory();
     assertThat(to.toFile().list()).containsExactlyInAnyOrder("fstab", "etc", "Grüße an alle");
+  }
+
+  @Test
+  void linksToLinksAreCopiedAndPathsLeadThroughLinks() throws Exception {
+    Path to = directory.resolve("linked");
+
+    assertThat(get(files, "lib/certs", to).problem()).isEmpty();
+    get(files, "home/certs/ca.crt", to);
+
+    for (String name : List.of("0.0", "x.0"))
+      assertThat(Files.readSymbolicLink(to.resolve("certs").resolve(name)))
+          .isEqualTo(Path.of("ca.pem"));
+    assertThat(to.resolve("certs/pipe")).doesNotExist();
+    assertThat(to.resolve("ca.crt")).hasContent("certificate");
+    assertRefused(RefusalCode.NOT_FOUND, "loop/file", null);
+  }
+
+  /** Without its log, the metadata can point to the blocks of another file. */
+  @Slow
+  @Test
+  void anXfsInUseIsReadOnlyIfItWasFrozen() throws Exception {
+    String script =
+        """
+        mount -o loop "$1" "$2" && trap 'umount "$2"' EXIT && echo new >"$2/etc/fstab" && sync "$2/etc/fstab" &&
+        cp --sparse=always "$1" "$1.used" && fsfreeze -f "$2" && cp --sparse=always "$1" "$1.frozen" && fsfreeze -u "$2"
+        """;
+    Path disk = xfs("mounted");
+    Path mount = Files.createDirectory(directory.resolve("mount"));
+    Assumptions.assumeTrue(
+        tools.succeeds("sh", "-c", script, "sh", disk.toString(), mount.toString()),
+        "mounting XFS");
+
+    try (Served used = new Served(directory.resolve("mounted.used"))) {
+      assertThatThrownBy(() -> used.files.find("etc/fstab", null))
+          .hasMessageContaining("must be replayed");
+    }
+    try (Served frozen = new Served(directory.resolve("mounted.frozen"))) {
+      get(frozen.files, "etc/fstab", directory.resolve("from-frozen"));
+      assertThat(directory.resolve("from-frozen/fstab")).hasContent("new\n");
+    }
   }
 
   @Test
