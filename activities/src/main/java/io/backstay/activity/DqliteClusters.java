@@ -223,6 +223,8 @@ final class DqliteClusters {
     return switch (newest.acknowledged()) {
       case ALL ->
           "nothing: the old directories stay, and the new ones have all acknowledged changes";
+      case UNCONFIRMED ->
+          "nothing, unless files were deleted from the directory, which one node alone cannot show";
       case UNKNOWN ->
           "the last acknowledged changes, if only the missing nodes have them: %d of %d voters have a whole copy, %d are needed to be sure"
               .formatted(

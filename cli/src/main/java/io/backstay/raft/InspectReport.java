@@ -112,7 +112,7 @@ record InspectReport(State newest, List<Copy> copies) {
 
   boolean isGood() {
     return newest != null
-        && newest.acknowledged() == Acknowledged.ALL
+        && List.of(Acknowledged.ALL, Acknowledged.UNCONFIRMED).contains(newest.acknowledged())
         && copies.stream().noneMatch(Copy::isDamaged);
   }
 }

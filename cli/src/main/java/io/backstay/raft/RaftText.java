@@ -73,9 +73,11 @@ final class RaftText {
             .formatted(state.wholeVoters().size(), voters, state.votersNeeded());
     return switch (state.acknowledged()) {
       case ALL -> "All acknowledged changes are in it: " + counted + ".";
+      case UNCONFIRMED ->
+          "Nothing is known to be missing. One copy alone cannot prove that none of its newest files was deleted.";
       case UNKNOWN ->
           ("The last acknowledged changes MAY BE MISSING: %s.%n"
-                  + "A copy of one more node can prove or mend that.")
+                  + "A copy of one more node can prove or fix that.")
               .formatted(counted);
       case SPLIT ->
           ("The copies are of TWO CLUSTERS. Since entry %d, these are of a recovered cluster:%n  %s%n"
@@ -87,7 +89,7 @@ final class RaftText {
                   String.join(", ", state.split().recovered()),
                   String.join(", ", state.split().old()));
       case INCOMPLETE ->
-          ("Acknowledged changes ARE MISSING: a part of the log is lost in all copies. %s.%n"
+          ("Acknowledged changes ARE MISSING: a part of the log is lost or unusable in all copies. %s.%n"
                   + "A copy of one more node may have it.")
               .formatted(counted);
     };

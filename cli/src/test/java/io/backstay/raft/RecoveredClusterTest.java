@@ -139,6 +139,31 @@ class RecoveredClusterTest {
     }
   }
 
+  /**
+   * The usual advice for a damaged segment is to delete it. The open one then seems to follow
+   * earlier.
+   */
+  @Extra
+  @Test
+  void aSingleNodeWithoutItsLastSegmentReportsTheLossAndStarts() throws Exception {
+    try (DqliteCluster cluster = new DqliteCluster(directory, 1)) {
+      Set<Integer> kept = Set.of();
+      for (int start = 0; start < 3; start++) {
+        if (start > 0) cluster.start(List.of(1));
+        cluster.write(200);
+        cluster.kill(List.of(1));
+        if (start == 0) kept = cluster.acknowledged();
+      }
+      Files.delete(Breakage.files(cluster.home(1), "0000").getLast());
+
+      JsonNode report = cluster.recover(List.of(1), List.of(1));
+      cluster.start(List.of(1));
+
+      assertThat(report.at("/newest/acknowledged").asText()).isEqualTo("INCOMPLETE");
+      assertThat(cluster.missing()).isNotEmpty().doesNotContainAnyElementsOf(kept);
+    }
+  }
+
   @Test
   void theDirectoryOfARunningNodeIsRefused() throws Exception {
     try (DqliteCluster cluster = new DqliteCluster(directory, 1)) {

@@ -1,5 +1,6 @@
 package io.backstay.dqlite;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -21,15 +22,18 @@ final class Alignment {
    * The same copies, with each run at its true position, or without it if that is unknown. Adjacent
    * runs are joined.
    */
-  static List<NodeCopy> of(List<NodeCopy> copies) {
+  static List<NodeCopy> of(List<NodeCopy> copies) throws IOException {
     Alignment alignment = new Alignment(copies);
-    return copies.stream().map(alignment::aligned).map(NodeCopy::joined).toList();
+    List<NodeCopy> aligned = new ArrayList<>();
+    for (NodeCopy copy : copies) aligned.add(alignment.aligned(copy).joined());
+    return aligned;
   }
 
-  private NodeCopy aligned(NodeCopy copy) {
+  private NodeCopy aligned(NodeCopy copy) throws IOException {
     NodeCopy result = copy;
     for (EntryRun run : copy.runs()) {
-      if (!isMisplaced(run, others(copy))) continue;
+      boolean isDetached = !run.isPlaced() || followsGap(run, copy);
+      if (!isDetached && !isMisplaced(run, others(copy))) continue;
       Optional<EntryRun> moved =
           others(copy).stream().flatMap(other -> moved(run, other).stream()).findFirst();
       List<EntryRun> runs = new ArrayList<>(result.runs());
@@ -39,16 +43,29 @@ final class Alignment {
       String found =
           moved
               .map(right ->
-                  "a segment before it is missing: it begins at the entry %d and not at %d"
-                      .formatted(right.first(), run.first()))
+                  "a segment before it is missing; another copy shows that it begins at entry %d"
+                      .formatted(right.first()))
               .orElse("a segment before it is missing, and its place in the log is unknown");
       result =
           result.with(
               runs,
               moved.map(EntryRun::last).orElse(NodeCopy.UNKNOWN),
-              new Damage(Damage.Kind.LOG_ENTRIES_LOST, file, found));
+              new Damage(
+                  isDetached && moved.isEmpty()
+                      ? Damage.Kind.ENTRIES_UNUSABLE
+                      : Damage.Kind.LOG_ENTRIES_LOST,
+                  file,
+                  found));
     }
     return result;
+  }
+
+  /** This needs no other copy, and also finds a segment that was deleted on all nodes. */
+  private static boolean followsGap(EntryRun run, NodeCopy copy) throws IOException {
+    if (!run.isCounted()) return false;
+    for (EntryRun before : copy.runs())
+      if (before.last() + 1 == run.first() && PageCounts.proveGap(before, run)) return true;
+    return false;
   }
 
   /**
@@ -74,6 +91,7 @@ final class Alignment {
     return copies.stream()
         .filter(other -> !other.directory().equals(copy.directory()))
         .flatMap(other -> other.runs().stream())
+        .filter(EntryRun::isPlaced)
         .sorted(Comparator.comparing(EntryRun::isCounted))
         .toList();
   }

@@ -10,9 +10,12 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -32,10 +35,19 @@ public final class CopyReader {
   /** Prefix of segments that the node could not read when it started. */
   static final String PUT_ASIDE = "corrupt-";
 
+  private static final Pattern QUARANTINED = Pattern.compile(PUT_ASIDE + "(\\d{1,19})-(.*)");
+
+  /** The files of one start are renamed within this time, which their names give in nanoseconds. */
+  private static final long ONE_START_NANOS = 10_000_000_000L;
+
   private static final int OPEN_BYTES = 8 << 20;
   private final Path directory;
   private final List<Damage> damages = new ArrayList<>();
   private final List<EntryRun> runs = new ArrayList<>();
+
+  /** Sound entries that the node itself would not read. They may overlap {@link #runs}. */
+  private final List<EntryRun> salvaged = new ArrayList<>();
+
   private long storedIndex;
   private boolean isEndWhole = true;
 
@@ -72,8 +84,9 @@ public final class CopyReader {
     closedSegments(names);
     long snapshotIndex = snapshots.isEmpty() ? 0 : snapshots.getLast().index();
     openSegments(names, storedIndex == 0 ? snapshotIndex : storedIndex);
-    putAside(names);
     holes(snapshotIndex);
+    for (List<MatchResult> files : quarantines(names)) quarantine(files, snapshotIndex);
+    runs.addAll(salvaged);
     Optional<ClusterMember> node = node(names);
     if (runs.isEmpty() && snapshots.isEmpty() && term == 0 && damages.isEmpty() && node.isEmpty())
       throw new DamagedFileException(
@@ -143,14 +156,20 @@ public final class CopyReader {
       long last = number(name, 2);
       Segment segment = Segment.read(directory.resolve(name.group()), first);
       long found = segment.entries().size();
-      if (found != last - first + 1 || segment.end() != End.OF_FILE) {
+      if (found != last - first + 1) {
+        List<RaftEntry> sound = Segment.salvage(segment.file(), first, OptionalLong.of(last));
+        salvage(sound, segment, false);
         damage(
             Kind.LOG_ENTRIES_LOST,
             name.group(),
             "only %d of its %d entries can be read",
-            found,
+            sound.size(),
             last - first + 1);
-      }
+      } else if (segment.end() != End.OF_FILE)
+        damage(
+            Kind.LOG_ENTRIES_LOST,
+            name.group(),
+            "its entries are sound, but other bytes follow them");
       add(segment.entries(), false);
       storedIndex = Math.max(storedIndex, last);
     }
@@ -165,12 +184,21 @@ public final class CopyReader {
     for (MatchResult name : open) {
       Path file = directory.resolve(name.group());
       Segment segment = Segment.read(file, last + 1);
-      if (segment.entries().isEmpty() && segment.end() == End.UNUSED) continue;
+      if (segment.entries().isEmpty() && segment.end() == End.UNUSED) {
+        // Spare segments are allocated one after the other, so only the last one may be short.
+        if (Files.size(file) < OPEN_BYTES && !name.group().equals(open.getLast().group())) {
+          damage(Kind.LOG_ENTRIES_LOST, name.group(), "its content is missing");
+          isPositionKnown = false;
+        }
+        continue;
+      }
       if (!isPositionKnown) {
         damage(Kind.LOG_ENTRIES_LOST, name.group(), "its place in the log is unknown");
         continue;
       }
       add(segment.entries(), true);
+      if (segment.end() == End.DAMAGED)
+        salvage(Segment.salvage(file, last + 1, OptionalLong.empty()), segment, true);
       last += segment.entries().size();
       isPositionKnown = isWhole(segment, Files.size(file));
     }
@@ -178,20 +206,107 @@ public final class CopyReader {
     storedIndex = isPositionKnown ? Math.max(storedIndex, last) : NodeCopy.UNKNOWN;
   }
 
+  /** Keeps the sound entries that follow the first damage of a segment. */
+  private void salvage(List<RaftEntry> sound, Segment segment, boolean isCounted) {
+    int read = Math.min(segment.entries().size(), sound.size());
+    salvaged.addAll(EntryRun.of(sound.subList(read, sound.size()), isCounted));
+  }
+
+  /** The segments that the node renamed to corrupt-*, in the order of the log, for each start. */
+  private static List<List<MatchResult>> quarantines(List<String> names) {
+    List<MatchResult> files = matches(names, QUARANTINED);
+    files.sort(Comparator.comparingLong(name -> Long.parseUnsignedLong(name.group(1))));
+    List<List<MatchResult>> starts = new ArrayList<>();
+    long before = 0;
+    for (MatchResult name : files) {
+      long nanos = Long.parseUnsignedLong(name.group(1));
+      if (starts.isEmpty() || nanos - before > ONE_START_NANOS) starts.add(new ArrayList<>());
+      starts.getLast().add(name);
+      before = nanos;
+    }
+    return starts;
+  }
+
   /**
-   * The node continued without the entries of such a segment. It has them again only if a later
-   * leader sent them.
+   * A node that cannot load a segment renames it and all later ones, and continues without them.
+   * Their entries are often sound. Only the name of a closed segment says where they belong.
    */
-  private void putAside(List<String> names) throws IOException {
+  private void quarantine(List<MatchResult> files, long snapshotIndex) throws IOException {
+    List<RaftEntry> entries = new ArrayList<>();
+    long next = EntryRun.UNPLACED;
+    boolean isWhole = true;
+    for (MatchResult name : files) {
+      Path file = directory.resolve(name.group());
+      Matcher closed = CLOSED.matcher(name.group(2));
+      if (closed.matches()) {
+        entries.addAll(
+            Segment.salvage(file, number(closed, 1), OptionalLong.of(number(closed, 2))));
+        next = number(closed, 2) + 1;
+      } else if (isWhole) {
+        Segment open = Segment.read(file, next);
+        entries.addAll(Segment.salvage(file, next, OptionalLong.empty()));
+        next += open.entries().size();
+        isWhole = open.end() == End.UNUSED || open.end() == End.INTERRUPTED;
+      }
+    }
+    String file = files.getFirst().group();
+    damage(
+        Kind.LOG_ENTRIES_LOST,
+        file,
+        "the node quarantined it and the later segments; %d of their entries are sound",
+        entries.size());
     long lastTerm = runs.isEmpty() ? 0 : runs.getLast().entries().getLast().term();
-    for (String name : names) {
-      if (!name.startsWith(PUT_ASIDE)) continue;
-      damage(Kind.LOG_ENTRIES_LOST, name, "the node put it aside, because it was damaged");
-      List<RaftEntry> entries = Segment.read(directory.resolve(name), 1).entries();
-      if (!entries.isEmpty() && entries.getLast().term() < lastTerm) continue;
+    if (!entries.isEmpty() && entries.getFirst().index() > 0) {
+      if (!reinstate(file, entries, snapshotIndex)) return;
+      storedIndex = isWhole ? Math.max(storedIndex, next - 1) : NodeCopy.UNKNOWN;
+      isEndWhole = false;
+    } else if (entries.isEmpty() || entries.getLast().term() >= lastTerm) {
+      // Otherwise, a later leader has sent all that was acknowledged.
+      salvaged.addAll(EntryRun.of(entries, true));
       isEndWhole = false;
       storedIndex = NodeCopy.UNKNOWN;
     }
+  }
+
+  /**
+   * Uses quarantined entries, unless the node has made other changes in their place since. Barriers
+   * change nothing, and a leader writes one whenever it starts.
+   *
+   * @return whether they are used
+   */
+  private boolean reinstate(String file, List<RaftEntry> entries, long snapshotIndex) {
+    long first = entries.getFirst().index();
+    List<RaftEntry> later =
+        runs.stream()
+            .flatMap(run -> run.entries().stream())
+            .filter(entry -> entry.index() >= first)
+            .toList();
+    boolean overlaps = !later.isEmpty() && later.getFirst().index() <= entries.getLast().index();
+    if (!overlaps && snapshotIndex >= first) return false; // Too old to compare.
+    Map<Long, RaftEntry> byIndex = new HashMap<>();
+    for (RaftEntry entry : entries) byIndex.put(entry.index(), entry);
+    List<RaftEntry> instead =
+        later.stream()
+            .dropWhile(entry -> byIndex.getOrDefault(entry.index(), entry).isSameAs(entry))
+            .toList();
+    if (instead.stream().anyMatch(entry -> entry.type() != RaftEntry.BARRIER)) {
+      damage(
+          Kind.ENTRIES_UNUSABLE,
+          file,
+          "the node has made %d other changes instead, which are used. To use the quarantined ones, remove the segments and snapshots from entry %d on from this copy",
+          instead.size(),
+          first);
+      isEndWhole = false;
+      storedIndex = NodeCopy.UNKNOWN;
+      return false;
+    }
+    long end = instead.isEmpty() ? Long.MAX_VALUE : instead.getFirst().index();
+    List<EntryRun> own = List.copyOf(runs);
+    runs.clear();
+    for (EntryRun run : own)
+      add(run.entries().stream().filter(entry -> entry.index() < end).toList(), run.isCounted());
+    salvaged.addAll(EntryRun.of(entries, false));
+    return true;
   }
 
   /** Whether it has all entries that the node had stored in it. */

@@ -18,6 +18,9 @@ public record Damage(Kind kind, String file, String found) {
     INTERRUPTED_WRITE,
     /** Entries of the log that the node had stored are missing or unreadable. */
     LOG_ENTRIES_LOST,
+    /** Entries are readable, but do not continue the log that the node has. */
+    ENTRIES_UNUSABLE,
+
     /** A snapshot cannot be used. */
     SNAPSHOT_UNUSABLE,
     /** Files with the identity or the votes of the node are damaged. */

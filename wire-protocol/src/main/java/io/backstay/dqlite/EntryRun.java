@@ -13,8 +13,29 @@ import java.util.Optional;
  *     wrong
  */
 record EntryRun(List<RaftEntry> entries, boolean isCounted) {
+  /** The first index of a run whose position is unknown. */
+  static final long UNPLACED = Long.MIN_VALUE / 2;
+
   EntryRun {
     if (entries.isEmpty()) throw new IllegalArgumentException("a run without entries");
+  }
+
+  /** Divides entries with rising indexes into runs. */
+  static List<EntryRun> of(List<RaftEntry> entries, boolean isCounted) {
+    List<EntryRun> runs = new ArrayList<>();
+    int begin = 0;
+    for (int end = 1; end <= entries.size(); end++) {
+      if (end < entries.size() && entries.get(end).index() == entries.get(end - 1).index() + 1)
+        continue;
+      runs.add(new EntryRun(entries.subList(begin, end), isCounted));
+      begin = end;
+    }
+    return runs;
+  }
+
+  /** Whether it has an index at all. If not, only another copy can tell where it belongs. */
+  boolean isPlaced() {
+    return first() > 0;
   }
 
   long first() {
@@ -46,16 +67,7 @@ record EntryRun(List<RaftEntry> entries, boolean isCounted) {
   /** The same entries at another position. */
   EntryRun movedTo(long index) {
     List<RaftEntry> moved = new ArrayList<>();
-    for (RaftEntry entry : entries)
-      moved.add(
-          new RaftEntry(
-              index + moved.size(),
-              entry.term(),
-              entry.type(),
-              entry.crc(),
-              entry.file(),
-              entry.offsetBytes(),
-              entry.lengthBytes()));
+    for (RaftEntry entry : entries) moved.add(entry.movedTo(index + moved.size()));
     return new EntryRun(moved, false);
   }
 }

@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -46,9 +47,15 @@ public final class Newest {
      * So many voters have a whole copy that each acknowledged change is in at least one of them.
      */
     ALL,
+    /**
+     * The cluster needs only one copy, and that one shows no loss. But no second copy confirms that
+     * none of its newest files was deleted, which leaves no trace.
+     */
+    UNCONFIRMED,
+
     /** Nodes without a copy may have acknowledged more. */
     UNKNOWN,
-    /** Some entries exist but cannot be used, because entries before them are lost. */
+    /** Entries that the voters had stored are lost, or cannot be used. */
     INCOMPLETE,
     /** The copies are of two clusters: see {@link SplitCluster}. */
     SPLIT
@@ -75,7 +82,12 @@ public final class Newest {
     Optional<NodeCopy> unusable = Optional.empty();
     for (End end : ends) {
       if (end.snapshot().isPresent())
-        return Optional.of(new Newest(aligned, end.snapshot(), List.of(), unusable));
+        return Optional.of(
+            new Newest(
+                aligned,
+                best(aligned, its -> new Position(its.term(), its.index()).equals(end.position())),
+                List.of(),
+                unusable));
       Optional<Newest> made = complete(aligned, end.run().orElseThrow(), unusable);
       if (made.isPresent()) return made;
       if (unusable.isEmpty()) unusable = Optional.of(end.copy());
@@ -89,12 +101,7 @@ public final class Newest {
     EntryRun run = end;
     while (true) {
       EntryRun log = run;
-      Optional<RaftSnapshot> base =
-          copies.stream()
-              .map(NodeCopy::snapshots)
-              .flatMap(Collection::stream)
-              .filter(snapshot -> isBefore(snapshot, log))
-              .max(Comparator.comparingLong(RaftSnapshot::index));
+      Optional<RaftSnapshot> base = best(copies, snapshot -> isBefore(snapshot, log));
       if (base.isPresent()) {
         long next = base.get().index() + 1;
         List<RaftEntry> entries = next > log.last() ? List.of() : log.from(next).entries();
@@ -111,6 +118,28 @@ public final class Newest {
       if (earlier.isEmpty()) return Optional.empty();
       run = log.after(earlier.get());
     }
+  }
+
+  /**
+   * The fitting snapshot with the best evidence: a checksum of its own, or else the same pages on
+   * another node. Among equals, the newest one.
+   */
+  private static Optional<RaftSnapshot> best(List<NodeCopy> copies, Predicate<RaftSnapshot> fits) {
+    List<RaftSnapshot> all = copies.stream().flatMap(copy -> copy.snapshots().stream()).toList();
+    return all.stream()
+        .filter(fits)
+        .max(
+            Comparator.comparing(
+                    (RaftSnapshot one) -> one.unchecked().isEmpty() || isConfirmed(one, all))
+                .thenComparingLong(RaftSnapshot::index));
+  }
+
+  private static boolean isConfirmed(RaftSnapshot snapshot, List<RaftSnapshot> all) {
+    return all.stream()
+            .filter(other ->
+                other.index() == snapshot.index() && other.unchecked().equals(snapshot.unchecked()))
+            .count()
+        > 1;
   }
 
   private static boolean isBefore(RaftSnapshot snapshot, EntryRun log) {
@@ -236,8 +265,16 @@ public final class Newest {
 
   public Acknowledged acknowledged() {
     if (split().isPresent()) return Acknowledged.SPLIT;
-    if (wholeVoters().size() >= votersNeeded()) return Acknowledged.ALL;
-    return unusable.isPresent() ? Acknowledged.INCOMPLETE : Acknowledged.UNKNOWN;
+    int whole = wholeVoters().size();
+    if (whole >= votersNeeded()) return whole > 1 ? Acknowledged.ALL : Acknowledged.UNCONFIRMED;
+    long hadMore =
+        configuration.voters().stream()
+            .filter(voter ->
+                copies.stream().anyMatch(copy -> copy.isOf(voter) && copy.hadMoreThan(position())))
+            .count();
+    return unusable.isPresent() || hadMore > configuration.voters().size() / 2
+        ? Acknowledged.INCOMPLETE
+        : Acknowledged.UNKNOWN;
   }
 
   @Override

@@ -62,6 +62,12 @@ public record NodeCopy(
     return damages.stream().anyMatch(damage -> damage.kind() != Damage.Kind.INTERRUPTED_WRITE);
   }
 
+  /** Whether the node had stored entries that a log with this end does not have. */
+  boolean hadMoreThan(Position end) {
+    return (storedIndex != UNKNOWN && storedIndex > end.index() && term <= end.term())
+        || damages.stream().anyMatch(damage -> damage.kind() == Damage.Kind.ENTRIES_UNUSABLE);
+  }
+
   boolean isOf(ClusterMember member) {
     return node.filter(its -> its.id() == member.id()).isPresent();
   }
@@ -88,7 +94,14 @@ public record NodeCopy(
     more.add(damage);
     boolean endIsWhole = isEndWhole && otherStoredIndex != UNKNOWN;
     return new NodeCopy(
-        directory, node, term, others, snapshots, otherStoredIndex, endIsWhole, more);
+        directory,
+        node,
+        term,
+        others,
+        snapshots,
+        Math.max(storedIndex, otherStoredIndex),
+        endIsWhole,
+        more);
   }
 
   /** The same copy, in which adjacent runs are joined. */

@@ -17,11 +17,17 @@ import java.nio.file.StandardOpenOption;
  */
 record RaftEntry(
     long index, long term, int type, int crc, Path file, long offsetBytes, int lengthBytes) {
+  static final int COMMAND = 1;
+  static final int BARRIER = 2;
   static final int MEMBERS = 3;
 
   /** Of all entries of this index, a term has only one. */
   boolean isSameAs(RaftEntry other) {
     return term == other.term && type == other.type && crc == other.crc;
+  }
+
+  RaftEntry movedTo(long otherIndex) {
+    return new RaftEntry(otherIndex, term, type, crc, file, offsetBytes, lengthBytes);
   }
 
   byte[] data() throws IOException {

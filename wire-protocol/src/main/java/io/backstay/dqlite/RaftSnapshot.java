@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalLong;
 
 /**
  * The database as it was after one entry of the log. The file without an ending has the data, in
@@ -23,6 +24,8 @@ import java.nio.file.Path;
  * @param index of that entry
  * @param timestamp time since the start of the machine, so it can only be compared within one boot
  * @param configurationIndex of the entry that set the members
+ * @param unchecked a checksum of the pages that no checksum in the file covers; empty if the file
+ *     is compressed, which covers everything
  */
 record RaftSnapshot(
     Path file,
@@ -30,7 +33,8 @@ record RaftSnapshot(
     long index,
     long timestamp,
     long configurationIndex,
-    Configuration configuration) {
+    Configuration configuration,
+    OptionalLong unchecked) {
   static final String META = ".meta";
   private static final long FORMAT = 1;
   private static final int CHECKED_FROM = 16;
@@ -52,11 +56,14 @@ record RaftSnapshot(
       byte[] configuration = new byte[(int) length];
       in.get(configuration).position(CHECKED_FROM);
       if (Crc.of(in) != crc) throw new DamagedFileException("the checksum of its members is wrong");
-      RaftSnapshot snapshot =
-          new RaftSnapshot(
-              file, term, index, timestamp, configurationIndex, Configuration.read(configuration));
-      snapshot.requireWholeData();
-      return snapshot;
+      return new RaftSnapshot(
+          file,
+          term,
+          index,
+          timestamp,
+          configurationIndex,
+          Configuration.read(configuration),
+          checkData(file));
     } catch (BufferUnderflowException e) {
       throw new DamagedFileException("its members are incomplete");
     }
@@ -66,20 +73,19 @@ record RaftSnapshot(
     return file.resolveSibling(file.getFileName() + META);
   }
 
-  private void requireWholeData() throws IOException {
-    if (Files.size(file) == 0) throw new DamagedFileException("it is empty");
-    try (DataInputStream in = open()) {
-      if (in.available() < Integer.BYTES || Integer.reverseBytes(in.readInt()) != Lz4Frame.MAGIC) {
-        // Uncompressed data have no checksum.
-        return;
-      }
-    }
-    try (DataInputStream in = open()) {
+  private static OptionalLong checkData(Path file) throws IOException {
+    if (Files.size(file) < Integer.BYTES) throw new DamagedFileException("it is empty");
+    try (DataInputStream in = open(file)) {
+      in.mark(Integer.BYTES);
+      boolean isCompressed = Integer.reverseBytes(in.readInt()) == Lz4Frame.MAGIC;
+      in.reset();
+      if (!isCompressed) return OptionalLong.of(SnapshotContent.check(in));
       Lz4Frame.check(in);
+      return OptionalLong.empty();
     }
   }
 
-  private DataInputStream open() throws IOException {
+  private static DataInputStream open(Path file) throws IOException {
     return new DataInputStream(new BufferedInputStream(Files.newInputStream(file), 1 << 16));
   }
 }

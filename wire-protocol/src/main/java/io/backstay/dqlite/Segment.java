@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * A part of the log.
@@ -61,10 +62,7 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
    * @param first index of the first entry: an open segment does not contain it
    */
   static Segment read(Path file, long first) throws IOException {
-    long size = Files.size(file);
-    if (size > SIZE_BYTES_MAX)
-      throw new DamagedFileException("%s has %d bytes, too many".formatted(file, size));
-    ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
+    ByteBuffer in = content(file);
     List<RaftEntry> entries = new ArrayList<>();
     if (isZero(in)) return new Segment(file, entries, End.UNUSED);
     if (in.remaining() < FORMAT_BYTES) return new Segment(file, entries, End.CUT);
@@ -72,6 +70,49 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
     End end = null;
     while (end == null) end = batch(file, in, first, entries);
     return new Segment(file, List.copyOf(entries), end);
+  }
+
+  /**
+   * All sound entries of a damaged segment whose index is certain, also those after the damage. A
+   * sound batch header says how many entries to skip. After a damaged header, indexes can only be
+   * counted back from the end of a closed segment.
+   *
+   * @param last index of the last entry; empty for an open segment
+   */
+  static List<RaftEntry> salvage(Path file, long first, OptionalLong last) throws IOException {
+    ByteBuffer in = content(file);
+    List<RaftEntry> certain = new ArrayList<>();
+    List<RaftEntry> afterGap = new ArrayList<>();
+    boolean hasGap = false;
+    long next = first;
+    int at = FORMAT_BYTES;
+    while (at < in.limit()) {
+      if (!hasSoundHead(in, at)) {
+        hasGap = true;
+        afterGap.clear();
+        at += Long.BYTES;
+        continue;
+      }
+      int count = (int) in.getLong(at + 8);
+      List<RaftEntry> sound = new ArrayList<>();
+      if (batch(file, in.position(at), next, sound) == End.CUT) return certain;
+      (hasGap ? afterGap : certain).addAll(sound);
+      next += count;
+      int heads = at + BATCH_HEAD_BYTES;
+      at = heads + count * ENTRY_HEAD_BYTES;
+      for (int i = 0; i < count; i++) at += in.getInt(heads + i * ENTRY_HEAD_BYTES + 12);
+    }
+    if (last.isPresent())
+      for (RaftEntry entry : afterGap)
+        certain.add(entry.movedTo(entry.index() + last.getAsLong() + 1 - next));
+    return certain;
+  }
+
+  private static ByteBuffer content(Path file) throws IOException {
+    long size = Files.size(file);
+    if (size > SIZE_BYTES_MAX)
+      throw new DamagedFileException("%s has %d bytes, too many".formatted(file, size));
+    return ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** Adds the entries of the next batch. Null if another one may follow. */
@@ -107,14 +148,17 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
 
   /** The reason why reading stops at the buffer's position. */
   private static End unreadable(ByteBuffer in) {
-    for (int at = in.position() + 8; at + BATCH_HEAD_BYTES < in.limit(); at += 8) {
-      long count = in.getLong(at + 8);
-      int room = (in.limit() - at - BATCH_HEAD_BYTES) / ENTRY_HEAD_BYTES;
-      if (count < 1 || count > Math.min(room, SOUGHT_ENTRIES_MAX)) continue;
-      int checked = 8 + (int) count * ENTRY_HEAD_BYTES;
-      if (Crc.of(in.slice(at + 8, checked)) == in.getInt(at)) return End.DAMAGED;
-    }
+    for (int at = in.position() + 8; at < in.limit(); at += 8)
+      if (hasSoundHead(in, at)) return End.DAMAGED;
     return End.INTERRUPTED;
+  }
+
+  private static boolean hasSoundHead(ByteBuffer in, int at) {
+    int room = (in.limit() - at - BATCH_HEAD_BYTES) / ENTRY_HEAD_BYTES;
+    if (room < 1) return false;
+    long count = in.getLong(at + 8);
+    if (count < 1 || count > Math.min(room, SOUGHT_ENTRIES_MAX)) return false;
+    return Crc.of(in.slice(at + 8, 8 + (int) count * ENTRY_HEAD_BYTES)) == in.getInt(at);
   }
 
   private static boolean isZero(ByteBuffer in) {

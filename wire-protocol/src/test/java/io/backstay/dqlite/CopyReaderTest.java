@@ -9,6 +9,7 @@ import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -59,6 +60,29 @@ class CopyReaderTest {
     NodeFiles members = new NodeFiles(directory, 2);
     members.write(SNAPSHOT, data).write(SNAPSHOT + ".meta", meta()).flip(SNAPSHOT + ".meta", 50);
     assertThat(kinds(members)).containsExactly(Kind.SNAPSHOT_UNUSABLE);
+  }
+
+  /**
+   * As cowsql writes it. The content is that of the real snapshot, with a shorter write-ahead log.
+   */
+  @Test
+  void anUncompressedSnapshotIsCheckedByItsLengthsAndItsLog() throws Exception {
+    byte[] data;
+    try (var in =
+        new GZIPInputStream(CopyReaderTest.class.getResourceAsStream("/dqlite/uncompressed.gz"))) {
+      data = in.readAllBytes();
+    }
+    NodeFiles node = new NodeFiles(directory, 1).write(SNAPSHOT + ".meta", meta());
+
+    assertThat(kinds(node.write(SNAPSHOT, data))).isEmpty();
+    for (int length : List.of(20, 50_000, data.length - 4120, data.length + 8))
+      assertThat(kinds(node.write(SNAPSHOT, data).cut(SNAPSHOT, length)))
+          .as("%d bytes", length)
+          .containsExactly(Kind.SNAPSHOT_UNUSABLE);
+    for (int at : List.of(0, 8, 24, 32, 45, data.length - 5000, data.length - 1))
+      assertThat(kinds(node.write(SNAPSHOT, data).flip(SNAPSHOT, at)))
+          .as("byte %d", at)
+          .containsExactly(Kind.SNAPSHOT_UNUSABLE);
   }
 
   @Test

@@ -12,6 +12,8 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class NewestTest {
   @TempDir Path directory;
@@ -154,6 +156,68 @@ class NewestTest {
     three.closed(1, 9, 1).open(3, 10, 1, 1, 1, 1);
     assertThat(newest(one, two, three).position()).isEqualTo(new Position(1, 16));
     assertThat(newest(one, two, three).acknowledged()).isEqualTo(Acknowledged.ALL);
+  }
+
+  @Test
+  void oneCopyAloneProvesNothingAboutItsEnd() throws IOException {
+    one.of(1).closed(1, 9, 1).open(1, 10, 1, 1).write("open-2", new byte[8 << 20]);
+    assertThat(newest(one).acknowledged()).isEqualTo(Acknowledged.UNCONFIRMED);
+
+    one.cut("open-1", 0);
+    assertThat(newest(one).acknowledged()).isEqualTo(Acknowledged.UNKNOWN);
+    assertThat(one.read().isDamaged()).isTrue();
+  }
+
+  @Test
+  void quarantinedEntriesAreUsedUnlessOtherChangesReplacedThem() throws IOException {
+    one.of(1).closed(1, 9, 1).closed(10, 15, 1).open(1, 16, 1, 1);
+    one.quarantine(100, "0000000000000010-0000000000000015").quarantine(101, "open-1");
+    assertThat(newest(one).entries()).hasSize(17);
+    assertThat(newest(one).acknowledged()).isEqualTo(Acknowledged.UNCONFIRMED);
+
+    one.write(
+        "0000000000000010-0000000000000010",
+        new SegmentContent().add(2, RaftEntry.BARRIER, new byte[8]).bytes());
+    assertThat(newest(one).entries().getLast().data()).isEqualTo(NodeFiles.data(17, 1));
+
+    one.open(1, 11, 2);
+    assertThat(newest(one).position()).isEqualTo(new Position(2, 11));
+    assertThat(newest(one).acknowledged()).isEqualTo(Acknowledged.INCOMPLETE);
+  }
+
+  @Test
+  void aQuarantinedOpenSegmentIsPlacedByAnotherCopy() throws IOException {
+    one.closed(1, 9, 1).open(1, 10, 1, 1, 1).quarantine(100, "open-1");
+    two.closed(1, 10, 1);
+
+    assertThat(newest(one).position()).isEqualTo(new Position(1, 9));
+    assertThat(newest(one, two).position()).isEqualTo(new Position(1, 12));
+  }
+
+  /** Each batch has 48 bytes: 32 of headers, then 16 of data. */
+  @ParameterizedTest
+  @ValueSource(ints = {10, 40})
+  void copiesThatAreDamagedInDifferentPlacesCompleteEachOther(int byteOfBatch) throws IOException {
+    String name = "0000000000000002-0000000000000020";
+    one.closed(1, 1, 1).closed(2, 20, 1).flip(name, 8 + 48 * 3 + byteOfBatch);
+    two.closed(1, 1, 1).closed(2, 20, 1).flip(name, 8 + 48 * 9 + byteOfBatch);
+
+    Newest newest = newest(one, two);
+
+    assertThat(newest.entries()).hasSize(20);
+    for (RaftEntry entry : newest.entries().subList(1, 20))
+      assertThat(entry.data()).isEqualTo(NodeFiles.data(entry.index(), 1));
+    assertThat(newest.acknowledged()).isEqualTo(Acknowledged.ALL);
+  }
+
+  @Test
+  void aSnapshotThatAnotherNodeConfirmsIsPreferred() throws IOException {
+    for (NodeFiles node : List.of(one, two, three)) node.snapshot(1, 5).closed(6, 9, 1);
+    byte[] sound = two.bytes("snapshot-1-5-1");
+    one.flip("snapshot-1-5-1", 60);
+
+    for (Newest newest : List.of(newest(one, two, three), newest(two, three, one)))
+      assertThat(newest.snapshot().orElseThrow().file()).hasBinaryContent(sound);
   }
 
   @Test

@@ -83,7 +83,26 @@ final class NodeFiles {
     meta.putLong(1).putLong(0).putLong(1).putLong(members.length).put(members);
     meta.putLong(8, Integer.toUnsignedLong(Crc.of(meta.position(16).limit(meta.capacity()))));
     String name = "snapshot-%d-%d-1".formatted(term, index);
-    return write(name, data(index, term)).write(name + ".meta", content);
+    return write(name, database(data(index, term))).write(name + ".meta", content);
+  }
+
+  /** An uncompressed snapshot of one database without a write-ahead log. */
+  static byte[] database(byte[] content) {
+    return ByteBuffer.allocate(56 + content.length)
+        .order(ByteOrder.LITTLE_ENDIAN)
+        .putLong(1)
+        .putLong(1)
+        .putLong('d')
+        .putLong(16L + content.length)
+        .putLong(0)
+        .put("SQLite format 3\0".getBytes(StandardCharsets.US_ASCII))
+        .put(content)
+        .array();
+  }
+
+  /** Renames a segment, as a node does that cannot load it. */
+  NodeFiles quarantine(long nanos, String name) {
+    return write("corrupt-%d-%s".formatted(nanos, name), bytes(name)).delete(name);
   }
 
   NodeFiles write(String name, byte[] content) {

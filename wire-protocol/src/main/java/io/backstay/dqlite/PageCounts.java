@@ -1,0 +1,76 @@
+package io.backstay.dqlite;
+
+import java.io.IOException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Detects missing entries from the content of a log. SQLite stores the size of a database in page
+ * 1, and rewrites that page whenever the database grows. So a transaction that writes beyond the
+ * last known size proves that an earlier one is missing. A gap without growth cannot be detected.
+ *
+ * <pre>
+ * u8 1, the format | u8 2: pages of a transaction | 6 unused bytes
+ * name of the database, ends with a zero, padded to 8 bytes
+ * 12 unused bytes | u8 whether the transaction ends here | 3 unused bytes
+ * u32 number of pages | u16 page size | 2 unused bytes | u64 number of each page | the pages
+ * </pre>
+ */
+final class PageCounts {
+  private static final int FORMAT = 1;
+  private static final int FRAMES = 2;
+  private static final int COUNT_IN_FIRST_PAGE = 28;
+
+  /** The number of pages of each database, once the log has shown it. */
+  private final Map<ByteBuffer, Long> counts = new HashMap<>();
+
+  private PageCounts() {}
+
+  /** Whether the content proves that entries are missing between two runs. */
+  static boolean proveGap(EntryRun before, EntryRun after) throws IOException {
+    PageCounts databases = new PageCounts();
+    databases.fit(before.entries());
+    return !databases.fit(after.entries());
+  }
+
+  private boolean fit(List<RaftEntry> entries) throws IOException {
+    boolean allFit = true;
+    for (RaftEntry entry : entries) {
+      if (entry.type() != RaftEntry.COMMAND) continue;
+      try {
+        allFit &= fits(ByteBuffer.wrap(entry.data()).order(ByteOrder.LITTLE_ENDIAN));
+      } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
+        counts.clear(); // A command of an unknown layout may have changed any size.
+      }
+    }
+    return allFit;
+  }
+
+  private boolean fits(ByteBuffer command) {
+    if (command.get(0) != FORMAT || command.get(1) != FRAMES) return true;
+    command.position(Long.BYTES);
+    while (command.getLong() >>> 56 != 0) {} // The last word of the name ends with a zero.
+    ByteBuffer name = ByteBuffer.allocate(command.position() - Long.BYTES);
+    for (int at = Long.BYTES; command.get(at) != 0; at++) name.put(command.get(at));
+    name.flip();
+    int head = command.position();
+    int pages = command.getInt(head + 16);
+    int pageBytes = Short.toUnsignedInt(command.getShort(head + 20));
+    long highest = 0;
+    for (int i = 0; i < pages; i++) {
+      long number = command.getLong(head + 24 + i * Long.BYTES);
+      highest = Math.max(highest, number);
+      if (number != 1) continue;
+      int count =
+          command.getInt(head + 24 + pages * Long.BYTES + i * pageBytes + COUNT_IN_FIRST_PAGE);
+      counts.put(name, Integer.toUnsignedLong(Integer.reverseBytes(count)));
+    }
+    // Only a part of a transaction: its page 1 may follow, or it may be rolled back.
+    if (command.get(head + 12) == 0 || pageBytes == 0) counts.remove(name);
+    return highest <= counts.getOrDefault(name, Long.MAX_VALUE);
+  }
+}

@@ -1,0 +1,118 @@
+package io.backstay.dqlite;
+
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.zip.CRC32C;
+
+/**
+ * Checks an uncompressed snapshot, as cowsql always writes them. The file has no checksum of its
+ * own. But it states its lengths, and SQLite's write-ahead log has checksums
+ * (https://sqlite.org/fileformat.html). The pages of the database file itself have none.
+ *
+ * <pre>
+ * u64 1, the format | u64 number of databases
+ *     for each one: name, ends with a zero, padded to 8 bytes
+ *     u64 length of the database file | u64 length of its write-ahead log | both files
+ * </pre>
+ */
+final class SnapshotContent {
+  private static final long FORMAT = 1;
+  private static final byte[] SQLITE = "SQLite format 3\0".getBytes(StandardCharsets.US_ASCII);
+  private static final int PAGE_BYTES_MIN = 512;
+  private static final int PAGE_BYTES_MAX = 65_536;
+
+  /** The lowest bit is set if the checksums read the data as big-endian words. */
+  private static final int WAL_MAGIC = 0x377f0682;
+
+  private static final int WAL_HEAD_BYTES = 32;
+  private static final int FRAME_HEAD_BYTES = 24;
+
+  private final DataInputStream in;
+  private final CRC32C pages = new CRC32C();
+
+  private SnapshotContent(DataInputStream in) {
+    this.in = in;
+  }
+
+  /**
+   * @return a checksum of the database files, for comparing the snapshots of several nodes
+   * @throws DamagedFileException if the content is not that of a snapshot
+   */
+  static long check(DataInputStream in) throws IOException {
+    try {
+      return new SnapshotContent(in).run();
+    } catch (EOFException e) {
+      throw new DamagedFileException("its end is missing");
+    }
+  }
+
+  private long run() throws IOException {
+    if (number() != FORMAT) throw new DamagedFileException("it is not a snapshot of a database");
+    for (long left = number(); left != 0; left--) {
+      while (number() >>> 56 != 0) {} // The last word of the name ends with a zero.
+      long fileBytes = number();
+      long walBytes = number();
+      if (fileBytes < 0 || walBytes < 0) throw new DamagedFileException("a length is negative");
+      if (fileBytes > 0) databaseFile(fileBytes);
+      if (walBytes > 0) writeAheadLog(walBytes);
+    }
+    if (in.read() >= 0) throw new DamagedFileException("something follows its end");
+    return pages.getValue();
+  }
+
+  private long number() throws IOException {
+    return Long.reverseBytes(in.readLong());
+  }
+
+  private ByteBuffer bytes(long count) throws IOException {
+    byte[] bytes = new byte[(int) count];
+    in.readFully(bytes);
+    return ByteBuffer.wrap(bytes);
+  }
+
+  private void databaseFile(long sizeBytes) throws IOException {
+    for (long done = 0; done < sizeBytes; done += PAGE_BYTES_MAX) {
+      byte[] part = bytes(Math.min(PAGE_BYTES_MAX, sizeBytes - done)).array();
+      if (done == 0 && !Arrays.equals(Arrays.copyOf(part, SQLITE.length), SQLITE))
+        throw new DamagedFileException("a database in it has no SQLite header");
+      pages.update(part);
+    }
+  }
+
+  private void writeAheadLog(long sizeBytes) throws IOException {
+    ByteBuffer head = bytes(WAL_HEAD_BYTES);
+    int pageBytes = head.getInt(8);
+    if ((head.getInt(0) & ~1) != WAL_MAGIC
+        || pageBytes < PAGE_BYTES_MIN
+        || pageBytes > PAGE_BYTES_MAX
+        || (sizeBytes - WAL_HEAD_BYTES) % (FRAME_HEAD_BYTES + pageBytes) != 0)
+      throw new DamagedFileException("the header of a write-ahead log in it is damaged");
+    ByteOrder order = (head.getInt(0) & 1) == 0 ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
+    long sum = sum(0, head.slice(0, 24).order(order));
+    boolean isRight = sum == head.getLong(24);
+    for (long done = WAL_HEAD_BYTES;
+        isRight && done < sizeBytes;
+        done += FRAME_HEAD_BYTES + pageBytes) {
+      ByteBuffer frame = bytes(FRAME_HEAD_BYTES);
+      sum = sum(sum(sum, frame.slice(0, 8).order(order)), bytes(pageBytes).order(order));
+      isRight = sum == frame.getLong(16);
+    }
+    if (!isRight) throw new DamagedFileException("a checksum of a write-ahead log in it is wrong");
+  }
+
+  /** Continues SQLite's pair of running checksums, which are the two halves of the number. */
+  private static long sum(long earlier, ByteBuffer words) {
+    int first = (int) (earlier >>> 32);
+    int second = (int) earlier;
+    while (words.remaining() >= Long.BYTES) {
+      first += words.getInt() + second;
+      second += words.getInt() + first;
+    }
+    return (long) first << 32 | Integer.toUnsignedLong(second);
+  }
+}
