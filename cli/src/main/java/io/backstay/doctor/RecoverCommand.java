@@ -182,12 +182,16 @@ public final class RecoverCommand implements Callable<Integer> {
         String name = problem.about();
         volumes.add(name);
         if (yes) agreed.put(name, _ -> true);
-        if (!problem.remedy().needsApproval() || agreed.containsKey(name)) continue;
+        String loses = problem.remedy().loses();
+        if (!problem.remedy().needsApproval() || agreed.containsKey(name)) {
+          if (!loses.isEmpty())
+            shell.output().say("%s loses %s".formatted(name, Quantity.times(loses)));
+          continue;
+        }
         if (!shell.answers() || detach) {
           waiting.add(name);
           continue;
         }
-        String loses = problem.remedy().loses();
         shell.output().say(Quantity.times(String.join("; ", problem.evidence())));
         approvals.consent().ask(name, loses);
         agreed.put(name, question -> question.loses().equals(loses));
@@ -221,6 +225,7 @@ public final class RecoverCommand implements Callable<Integer> {
     }
     List<String> lines = new ArrayList<>();
     result.path("steps").forEach(step -> lines.add("- " + Quantity.times(step.asText())));
+    result.path("lost").forEach(lost -> lines.add("lost: " + Quantity.times(lost.asText())));
     result.path("left").forEach(left -> lines.add("! " + Quantity.times(left.asText())));
     String name = result.path("volume").asText();
     lines.add(

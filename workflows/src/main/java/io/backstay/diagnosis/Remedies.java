@@ -84,7 +84,11 @@ final class Remedies {
               "");
       case RESTORE -> restore(way, from);
       case NOTHING_LEFT ->
-          new Remedy(way, List.of(), "%s, because no other server has them".formatted(finding), "");
+          new Remedy(
+              way,
+              List.of(),
+              "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
+              "");
       case REPLACE, BY_HAND -> throw new IllegalArgumentException(way + " is not for a copy");
     };
   }
@@ -101,7 +105,13 @@ final class Remedies {
   private Remedy standby(Way way, Copy finding) {
     var forget = new ChangeStandby.Input(volume(), finding.server(), null, true, true);
     var add = new ChangeStandby.Input(volume(), finding.server(), null, null, null);
-    return Remedy.harmless(way, new Step.Run(evidence.answers(finding.server()) ? add : forget));
+    if (!evidence.answers(finding.server())) return Remedy.harmless(way, new Step.Run(forget));
+    return new Remedy(
+        way,
+        List.of(new Step.Run(add)),
+        "the second copy at %s: it starts empty, so let your RAID resynchronise it"
+            .formatted(finding.server()),
+        "");
   }
 
   private List<Step> replicate(Copy finding, Copy from) {
@@ -134,7 +144,20 @@ final class Remedies {
   private Remedy fullBackup(Way way, String archive) {
     boolean hadPoints = evidence.at(archive).isEmpty();
     return new Remedy(
-        way, fill(archive), hadPoints ? "all earlier points, which no other archive has" : "", "");
+        way,
+        fill(archive),
+        hadPoints ? "all earlier points, " + elsewhere(archive, "archive") : "",
+        "");
+  }
+
+  /** What an unreachable archive has is unknown, so it must not be reported as having nothing. */
+  private String elsewhere(String lost, String role) {
+    List<String> unknown =
+        record().copiesBut(lost).stream().filter(archive -> !evidence.answers(archive)).toList();
+    return unknown.isEmpty()
+        ? "which no other %s has".formatted(role)
+        : "unless they are at %s, which cannot be reached now"
+            .formatted(String.join(" or ", unknown));
   }
 
   /** With the same options, it is the same volume and keeps its existing data. */

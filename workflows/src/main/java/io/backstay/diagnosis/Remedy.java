@@ -34,6 +34,11 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
         "");
   }
 
+  /** The same remedy with a warning that it destroys this data. */
+  public Remedy losing(String data) {
+    return new Remedy(way, steps, data, advice);
+  }
+
   /** The same remedy for somebody on a host where only servers can be started and stopped. */
   Remedy givenAt(String host) {
     return new Remedy(

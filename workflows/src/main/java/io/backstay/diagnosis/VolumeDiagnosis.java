@@ -4,6 +4,7 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
@@ -27,6 +28,7 @@ import io.backstay.workflow.Resize;
 import io.backstay.workflow.RestoreDrill;
 import io.backstay.workflow.RunInput;
 import io.backstay.workflow.SetRetention;
+import io.backstay.workflow.SharedRetentions;
 import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.Synchronize;
 import io.backstay.workflow.VerifyRestore;
@@ -94,17 +96,27 @@ public final class VolumeDiagnosis {
     if (problems.isEmpty()) problems.addAll(path.delays());
     problems.addAll(path.filling());
     for (Lateness.Late late : lateness.of(record, evidence::at, evidence.now()))
-      problems.add(
-          new Problem(
-              Kind.SCHEDULE_LATE,
-              Subject.schedule(record.volume(), late.schedule()),
-              late.what(),
-              Remedy.harmless(Way.SEND_AGAIN, new Step.Run(renewal(late)))));
+      if (isKnownAndUnexplained(late))
+        problems.add(
+            new Problem(
+                Kind.SCHEDULE_LATE,
+                Subject.schedule(record.volume(), late.schedule()),
+                late.what(),
+                Remedy.harmless(Way.SEND_AGAIN, new Step.Run(renewal(late)))));
     if (lateness.isKnown())
       for (String archive : record.copies())
-        unscheduled(archive, lateness.schedules()).ifPresent(problems::add);
+        unscheduled(archive, lateness.schedules())
+            .or(() -> uncovered(archive, lateness.schedules()))
+            .ifPresent(problems::add);
     placement.together(record).ifPresent(found -> problems.add(together(found)));
     return List.copyOf(problems);
+  }
+
+  /**
+   * What an unreachable archive has is unknown, and an unreachable storage is a finding of its own.
+   */
+  private boolean isKnownAndUnexplained(Lateness.Late late) {
+    return evidence.answers(late.archive()) && evidence.answers(record.storage());
   }
 
   /** Whether the steps for another problem solve this one, too. */
@@ -121,16 +133,15 @@ public final class VolumeDiagnosis {
   public List<Problem> copies() {
     Conditions conditions = result.conditions();
     List<Problem> problems = new ArrayList<>();
-    for (Map.Entry<Copy, Condition> one : conditions.copies().entrySet()) {
-      Copy copy = one.getKey();
-      if (one.getValue() == Condition.FINE || copy.kind() == Copy.Kind.RECORD) continue;
+    for (Copy copy : conditions.findings(record.primary())) {
+      boolean isAway = conditions.of(copy) == Condition.AWAY;
       // A server that answers says itself why its copy cannot be used yet.
-      if (one.getValue() == Condition.AWAY && evidence.answers(copy.server())) continue;
+      if (isAway && evidence.answers(copy.server())) continue;
       Problem problem = problem(conditions, copy);
       List<Step> steps = problem.remedy().steps();
       // If no archive has a backup, only the first one needs one: the others get theirs from it.
       boolean isTreated =
-          one.getValue() != Condition.AWAY
+          !isAway
               && problems.stream()
                   .anyMatch(other ->
                       !steps.isEmpty() && other.remedy().steps().equals(steps)
@@ -367,6 +378,30 @@ public final class VolumeDiagnosis {
                     "check that you still want this policy: with --dry-run, the command lists what it would remove",
                     new Step.Run(
                         new SetRetention.Input(record.volume(), archive, its.policy().get())))));
+  }
+
+  /**
+   * A copy that a shared policy misses, because its archive joined the group after the policy was
+   * added.
+   */
+  private Optional<Problem> uncovered(String archive, List<ScheduleRecord> schedules) {
+    Optional<RetentionPolicy> shared = SharedRetentions.policy(schedules, record, record.primary());
+    if (shared.isEmpty() || SharedRetentions.grant(schedules, record, archive).isPresent())
+      return Optional.empty();
+    return evidence
+        .at(archive)
+        .filter(facts -> facts.retention().policy().isEmpty())
+        .map(_ ->
+            new Problem(
+                Kind.RETENTION_UNSCHEDULED,
+                Subject.volumeAt(record.volume(), archive),
+                "the policy of %s does not cover its copy at %s, so old points are never removed there"
+                    .formatted(record.volume(), archive),
+                Remedy.byHand(
+                        "remove the policy and add it again, or give this copy its own",
+                        new Step.Run(
+                            new SetRetention.Input(record.volume(), archive, shared.get())))
+                    .losing("the points at %s that the policy does not keep".formatted(archive))));
   }
 
   private Problem together(Placement.Together found) {

@@ -37,10 +37,8 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
   RecoveryPlan plan() {
     List<String> left = new ArrayList<>();
     List<RecoveryPlan> waiting = new ArrayList<>();
-    for (Map.Entry<Copy, Condition> one : diagnosis.conditions().copies().entrySet()) {
-      Copy copy = one.getKey();
-      if (one.getValue() == Condition.FINE || copy.kind() == Copy.Kind.RECORD) continue;
-      if (isSpare(copy, one.getValue())) {
+    for (Copy copy : diagnosis.conditions().findings(record().primary())) {
+      if (isSpare(copy, diagnosis.conditions().of(copy))) {
         left.add(diagnosis.reason(copy));
         continue;
       }
@@ -149,12 +147,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
             : way == Way.SEND_AGAIN
                 ? RecoveryPlan.Step.SEND_AGAIN
                 : way.needsApproval() ? RecoveryPlan.Step.ASK : RecoveryPlan.Step.RUN;
-    return plan(
-        step,
-        copy.server(),
-        diagnosis.reason(copy),
-        run,
-        way.needsApproval() ? remedy.loses() : "");
+    return plan(step, copy.server(), diagnosis.reason(copy), run, remedy.loses());
   }
 
   /** Only the first step, because the volume is examined again before the next one. */

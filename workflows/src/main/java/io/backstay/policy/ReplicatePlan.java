@@ -8,6 +8,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -17,6 +18,7 @@ import java.util.Optional;
  * @param record that names both archives
  * @param known whether both archives already have this record
  * @param there whether the other archive knows the volume, perhaps with an older record
+ * @param isRefill whether the other archive is in the record already; null means no
  */
 public record ReplicatePlan(
     Head head,
@@ -25,8 +27,18 @@ public record ReplicatePlan(
     String to,
     long bytesPerSecondMax,
     boolean known,
-    boolean there)
+    boolean there,
+    Boolean isRefill)
     implements Plan {
+
+  /**
+   * The servers that need the record, besides the other archive. A refill does not change it, so it
+   * works without the storage, which may be lost too.
+   */
+  public List<String> told() {
+    return Boolean.TRUE.equals(isRefill) ? List.of(archive) : List.of(archive, record.storage());
+  }
+
   /**
    * @param from one of the volume's archives; empty for its primary one
    * @param facts the servers' answers about the volume, by their names; servers that do not know it
@@ -68,7 +80,8 @@ public record ReplicatePlan(
     boolean there =
         facts.containsKey(to) && facts.get(to).recordVersion() >= record.born().orElse(0L);
     boolean known = there && isUnder(next, facts.get(source));
-    return new ReplicatePlan(head, next, source, to, bytesPerSecondMax, known, there);
+    return new ReplicatePlan(
+        head, next, source, to, bytesPerSecondMax, known, there, next.equals(record));
   }
 
   /**

@@ -1,8 +1,10 @@
 package io.backstay.recovery;
 
 import io.backstay.recovery.Copy.Kind;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -43,6 +45,26 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
     for (Map.Entry<Copy, Condition> one : copies.entrySet())
       if (one.getKey().kind() == kind) return one.getValue();
     return Condition.FINE;
+  }
+
+  /**
+   * The copies with a finding, in the order in which to repair them: the volume's own data first.
+   * The exception is a primary archive that another archive can fill. A change of the target needs
+   * its points, and after the backup that follows a restore, missing points can no longer be filled
+   * in. Only a restore does not wait for an archive that is completely empty, which could take
+   * hours.
+   */
+  public List<Copy> findings(String primary) {
+    List<Copy> findings = new ArrayList<>(copies.keySet());
+    findings.removeIf(copy -> of(copy) == Condition.FINE || copy.kind() == Kind.RECORD);
+    Copy archive = new Copy(Kind.ARCHIVE, primary);
+    boolean isFirst =
+        findings.contains(archive)
+            && Ways.choose(this, archive).way() == Way.REPLICATE
+            && (of(archive).hasPoints()
+                || Ways.choose(this, findings.getFirst()).way() != Way.RESTORE);
+    if (isFirst && findings.remove(archive)) findings.addFirst(archive);
+    return findings;
   }
 
   Stream<Copy> all(Kind kind) {

@@ -128,7 +128,9 @@ public final class Examination {
       found(Kind.SOURCE, storage, Condition.FINE, "");
       return;
     }
-    Optional<String> missing = evidence.source().flatMap(this::missing).or(this::missingLog);
+    Optional<String> missing =
+        (evidence.source().isPresent() ? missing(evidence.source().get()) : reportedMissing())
+            .or(this::missingLog);
     found(
         Kind.SOURCE,
         storage,
@@ -158,6 +160,12 @@ public final class Examination {
         : Optional.of(
             "%s says that %s is another file or device: %s, expected %s"
                 .formatted(record.storage(), path, at.source(), record.source()));
+  }
+
+  /** A host without an operator's key may not examine paths, so the storage's own report counts. */
+  private Optional<String> reportedMissing() {
+    return trouble(ReportedProblem.Kind.DEVICE_GONE, ReportedProblem.Kind.OTHER_DEVICE)
+        .map(why -> "%s says: %s".formatted(record.storage(), why.found()));
   }
 
   /** Without the log, it is not known which state of the volume the data are. */
@@ -361,7 +369,7 @@ public final class Examination {
                 evidence
                     .at(other)
                     .flatMap(Lateness::upToDateAt)
-                    .filter(its -> its.isAfter(until.plus(LATE)))
+                    .filter(its -> its.isAfter(until.plus(LATE)) || isFinal(archive))
                     .isPresent())
             .filter(other -> hasMore(other, facts))
             .findFirst();
@@ -389,6 +397,12 @@ public final class Examination {
         .map(cut ->
             "%s confirmed data up to gid %d, but has only those up to gid %d now"
                 .formatted(archive, cut.gid(), has.get()));
+  }
+
+  /** Whether no more diffs can reach an archive, because the source and its log are lost. */
+  private boolean isFinal(String archive) {
+    return conditions.get(new Copy(Kind.SOURCE, record.storage())) == Condition.LOST
+        && !coming.contains(archive);
   }
 
   /**

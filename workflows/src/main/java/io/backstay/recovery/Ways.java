@@ -43,8 +43,7 @@ public final class Ways {
    */
   public static Choice choose(Conditions all, Copy finding) {
     Ways ways = new Ways(all, finding);
-    if (ways.condition == Condition.FINE)
-      throw new IllegalArgumentException(finding + " is fine: " + all);
+    if (ways.condition == Condition.FINE) throw new IllegalArgumentException(finding + " is fine");
     List<RuledOut> ruledOut = new ArrayList<>();
     for (Way way : Way.values()) {
       if (way == Way.NOTHING_LEFT && ways.isLogInTheWay())
@@ -131,12 +130,12 @@ public final class Ways {
 
   private Answer sendAgain() {
     if (finding.kind() == Kind.SPOOL) return with(Kind.LOG, "it would be sent from there");
+    boolean isBehind = isArchive() && Set.of(Condition.OLD, Condition.DAMAGED).contains(condition);
+    if (isBehind && all.coming().contains(finding.server())) return new Answer.Works(finding);
     if (needsRestore()) return receive();
-    if (!isArchive() || !Set.of(Condition.OLD, Condition.DAMAGED).contains(condition))
-      return NOT_FOR_THIS;
-    return all.coming().contains(finding.server())
-        ? new Answer.Works(finding)
-        : new Answer.NotNow("no log and no proxy that answers has what is missing");
+    return isBehind
+        ? new Answer.NotNow("no log and no proxy that answers has what is missing")
+        : NOT_FOR_THIS;
   }
 
   private boolean needsRestore() {

@@ -79,16 +79,29 @@ public interface Recover extends Run {
 
   /**
    * @param steps completed steps in order; empty if nothing was wrong
+   * @param lost what these steps could not bring back, for people
    * @param gid newest point that was compared with the source; null if nothing was done
    * @param proven whether all of it is equal; null if nothing was done
    * @param left remaining problems that do not affect the protection of the volume
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
-  record Result(String volume, List<String> steps, Long gid, Boolean proven, List<String> left) {
-    static Result of(RecoveryPlan last, List<String> steps, VerifySource.Result proof) {
+  record Result(
+      String volume,
+      List<String> steps,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> lost,
+      Long gid,
+      Boolean proven,
+      List<String> left) {
+    public Result {
+      lost = lost == null ? List.of() : List.copyOf(lost);
+    }
+
+    static Result of(
+        RecoveryPlan last, List<String> steps, List<String> lost, VerifySource.Result proof) {
       return new Result(
           last.volume(),
           steps,
+          lost,
           proof == null ? null : proof.gid(),
           proof == null ? null : proof.proven(),
           last.left());

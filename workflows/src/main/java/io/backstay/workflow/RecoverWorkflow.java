@@ -4,8 +4,10 @@ import io.backstay.activity.RefusalFailure;
 import io.backstay.model.OperationKind;
 import io.backstay.policy.RecoveryPlan;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** Plans the next step and carries it out, until nothing is wrong (see {@code RecoveryPlanner}). */
 public final class RecoverWorkflow extends StepwiseRun implements Recover {
@@ -22,18 +24,21 @@ public final class RecoverWorkflow extends StepwiseRun implements Recover {
   public Result run(Input input) {
     steps.begin(input);
     List<String> did = new ArrayList<>();
+    Set<String> lost = new LinkedHashSet<>();
     RecoverySteps taking = new RecoverySteps(steps, input);
     while (true) {
       RecoveryPlan plan = steps.plan(choices -> choices.recover(input, taking.hasWaited()));
       if (taking.isOver(plan)) {
         VerifySource.Result proof = did.isEmpty() ? null : taking.prove(plan);
         steps.notes().over();
-        return Result.of(plan, did, proof);
+        return Result.of(plan, did, List.copyOf(lost), proof);
       }
       boolean didNotHelp = plan.step() == RecoveryPlan.Step.RUN && did.contains(plan.words());
       if (didNotHelp || did.size() == STEPS_MAX) throw RefusalFailure.of(plan.unsolved());
       boolean isDone = plan.step() == RecoveryPlan.Step.ASK ? ask(plan, taking) : taking.take(plan);
-      if (isDone) did.add(plan.words());
+      if (!isDone) continue;
+      did.add(plan.words());
+      if (!plan.loses().isEmpty()) lost.add(plan.loses());
     }
   }
 

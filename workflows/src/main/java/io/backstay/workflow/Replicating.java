@@ -61,7 +61,7 @@ final class Replicating {
           steps.order(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
-    for (String server : new String[] {plan.archive(), plan.record().storage()})
+    for (String server : plan.told())
       steps.tell(server, "record/" + server, epoch, signed, "of the replica of " + volume);
     return plan;
   }

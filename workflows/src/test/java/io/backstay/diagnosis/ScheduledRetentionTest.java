@@ -2,21 +2,27 @@ package io.backstay.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.Bytes;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.SharedRetention;
+import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.RetentionFacts;
+import io.backstay.workflow.Grants;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -131,6 +137,53 @@ class ScheduledRetentionTest {
             "backstay retain set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
     assertThat(problem.remedy().task()).isPresent();
     assertThat(problem.isOfCopy()).as("'recover run' leaves it alone").isFalse();
+  }
+
+  @Test
+  void aCopyThatASharedPolicyMissesIsAFinding() {
+    String grant =
+        Grants.encode(
+            new Signed(
+                Bytes.of(Cbor.write(new SharedRetention("g", "vol*", POLICY.get()))),
+                Bytes.of(new byte[1]),
+                Bytes.of(new byte[1])));
+    ScheduleRecord primary = daily("Retain", Map.of("grant", grant));
+    ScheduleRecord second = daily("Retain", Map.of("grant", grant, "archive", "a1"));
+
+    assertThat(ofReplicated(List.of("s0", "a0", "a1"), known(primary)))
+        .contains("retention-unscheduled/vol0/a1");
+    assertThat(ofReplicated(List.of("s0", "a0", "a1"), known(primary, second)))
+        .noneMatch(id -> id.startsWith("retention"));
+  }
+
+  @Test
+  void aReplicaIsLateOnlyIfItsArchiveSaysSo() {
+    Lateness replication = known(daily("Replicate", Map.of("to", "a2")));
+
+    assertThat(ofReplicated(List.of("s0", "a0", "a1"), replication))
+        .noneMatch(id -> id.startsWith("schedule-late"));
+    assertThat(ofReplicated(List.of("s0", "a0", "a1", "a2"), replication))
+        .anyMatch(id -> id.startsWith("schedule-late"));
+  }
+
+  private static ScheduleRecord daily(String run, Map<String, Object> with) {
+    var daily = new ScheduleRecord.When.Every(Duration.ofDays(1));
+    return new ScheduleRecord(
+        "daily", 1, "vol*", run, with, daily, false, NOW.minus(Duration.ofDays(9)));
+  }
+
+  /** The ids of the findings of a volume with copies at a0 and a1. */
+  private static List<String> ofReplicated(List<String> answering, Lateness lateness) {
+    ProtectionRecord record = record("vol0").withReplica("a1");
+    Map<String, Reply.Volumes> heard = new HashMap<>();
+    for (String server : answering)
+      heard.put(
+          server,
+          new Reply.Volumes(
+              record.dependsOn(server) ? List.of(facts("vol0", RetentionFacts.NONE)) : List.of()));
+    Evidence evidence = new Evidence("c0", Condition.FINE, record, heard, Map.of(), NOW);
+    return new VolumeDiagnosis(evidence, Site.UNKNOWN)
+        .problems(lateness, Placement.NONE).stream().map(Problem::id).toList();
   }
 
   @Test
