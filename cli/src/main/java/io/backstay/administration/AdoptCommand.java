@@ -99,7 +99,7 @@ final class AdoptCommand extends VolumeCommand {
     for (String server : having) {
       Reply reply = GroupConnection.accepted(servers.call(server, new FindRecord(volume)));
       if (!(reply instanceof Reply.SignedRecord signed))
-        throw new IOException("%s answered %s".formatted(server, reply));
+        throw new IOException("%s answered %s".formatted(server, reply.words()));
       records.add(Cbor.volume(signed.record()));
     }
     History own = servers.catalog().mark().history();

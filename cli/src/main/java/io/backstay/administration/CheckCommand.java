@@ -67,7 +67,13 @@ public final class CheckCommand extends ShellCommand {
   public Integer call() throws InterruptedException {
     try {
       Health health = health();
-      shell.output().object(health, () -> text(health));
+      // With names, the other servers of the group were not checked.
+      boolean isOnlyVolumes = health.findings().isEmpty() && !volumes.isEmpty();
+      shell
+          .output()
+          .object(
+              health,
+              () -> isOnlyVolumes ? "OK: protected volumes: " + health.volumes() : text(health));
       return health.level().ordinal();
     } catch (IOException | RefusedException | IllegalArgumentException e) {
       Failure why = Failure.of(e, "backstay check");

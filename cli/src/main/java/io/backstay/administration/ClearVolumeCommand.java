@@ -186,7 +186,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
       return Fate.UNKNOWN;
     }
     if (!(reply instanceof Reply.OwnPlace own))
-      throw new IOException("%s answered %s".formatted(record.storage(), reply));
+      throw new IOException("%s answered %s".formatted(record.storage(), reply.words()));
     boolean isOwn = own.data().equals(record.device());
     if (!isOwn) return Fate.STAYS;
     return deleteData ? Fate.DELETED : Fate.RENAMED;

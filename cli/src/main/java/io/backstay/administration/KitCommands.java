@@ -1,6 +1,7 @@
 package io.backstay.administration;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.command.GroupConnection;
 import io.backstay.command.Shell;
 import io.backstay.command.ShellCommand;
 import io.backstay.group.GroupFile;
@@ -115,7 +116,13 @@ public final class KitCommands {
 
     @Override
     public Integer call() throws Exception {
-      shell.localGroup().read();
+      GroupFile here = shell.localGroup().read();
+      // Such a kit would be useless, and would replace the real one at this host's archives.
+      if (!here.isOfFirstHost())
+        throw new RefusedException(
+            Refusal.of(RefusalCode.WRONG_STATE, "only the first host has the keys of the group")
+                .attempted("write a recovery kit")
+                .next("ssh %s backstay kit write FILE".formatted(here.catalog().host())));
       if (Files.exists(file))
         throw new RefusedException(
             Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
@@ -190,7 +197,7 @@ public final class KitCommands {
         new CopiesElsewhere(shell.time()).fetch(newest.kit(), shell.layout());
       RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
       RecoveryKit kit = since.outOf(newest.kit());
-      int missing = takesOver ? takeOver(kit) : restoreFiles(kit, isNewPlace);
+      int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);
       if (isNewPlace)
         new LostCatalog(shell.layout(), GroupFile.read(shell.layout()))
             .beginAgain(shell.time().now());
@@ -225,11 +232,13 @@ public final class KitCommands {
       return kit.restore(group, new GroupFiles(shell.layout()).missing()).size();
     }
 
-    private int takeOver(RecoveryKit kit)
+    private int takeOver(RecoveryKit kit, KitKey key)
         throws IOException, InterruptedException, RefusedException {
       Group processes = new Group(shell.layout(), shell.launch(), shell.time());
-      return new TakeOver(shell.layout(), processes, kit)
-          .run(message -> shell.output().say("backstay: " + message));
+      try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
+        return new TakeOver(shell.layout(), processes, kit, shell.time())
+            .run(key, connection, message -> shell.output().say("backstay: " + message));
+      }
     }
 
     private void requireSameGroup(RecoveryKit kit) throws IOException, RefusedException {

@@ -97,7 +97,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
       throws RefusedException, IOException, InterruptedException {
     Reply reply = GroupConnection.accepted(servers.call(storage, command));
     if (!(reply instanceof Reply.Volumes all))
-      throw new IOException("%s answered %s".formatted(storage, reply));
+      throw new IOException("%s answered %s".formatted(storage, reply.words()));
     return all.find(volume)
         .orElseThrow(() ->
             new RefusedException(

@@ -85,7 +85,7 @@ public final class SetVolumeCommand extends VolumeCommand {
       paramLabel = "PATH",
       converter = ServerPath.class,
       description =
-          "New path of the volume's data. For a plain volume it may be another device. "
+          "New path of the volume's data. For a plain volume it may be another device, also on another host: HOST:/PATH. "
               + "Use it without other options.")
   private String device;
 

@@ -1,6 +1,7 @@
 package io.backstay.command;
 
 import io.backstay.device.FileDirectory;
+import io.backstay.group.CatalogCopies;
 import io.backstay.group.GroupFile;
 import io.backstay.group.Layout;
 import io.backstay.group.OperatorFiles;
@@ -12,12 +13,14 @@ import io.backstay.model.Signed;
 import io.backstay.net.Credentials;
 import io.backstay.net.NettyNetwork;
 import io.backstay.seam.Time;
+import io.backstay.server.CatalogCopy;
 import io.backstay.server.GroupDialer;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.RemoteServers;
 import io.backstay.status.StatusReport;
 import io.backstay.status.Survey;
 import io.backstay.supervisor.Group;
+import io.backstay.terminal.NoOperatorKeyException;
 import io.backstay.terminal.Version;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
@@ -82,8 +85,17 @@ public final class GroupConnection implements Group.Opening, Closeable {
                   GroupConnection::read,
                   FileDirectory.at(layout.operator()),
                   time));
+      servers.get().fallBackOn(() -> newestCopy(group));
     }
     return servers.get();
+  }
+
+  private Optional<CatalogCopy> newestCopy(GroupFile group) {
+    try {
+      return new CatalogCopies(layout, group.group()).newest().map(CatalogCopies.Found::copy);
+    } catch (IOException e) {
+      return Optional.empty(); // The command's own copy is still there, and shown with its age.
+    }
   }
 
   private OperatorFiles files(GroupFile group) throws IOException {
@@ -161,7 +173,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
       throw new UnreachableException(
           "this host has no operator's key; give the command on host %s"
               .formatted(group.catalog().host()),
-          null);
+          new NoOperatorKeyException(group.catalog().host()));
     if (runs.isEmpty()) {
       GroupFile found = group.isOfOperator() ? following(group) : group;
       GroupFile.TemporalPlace place = found.temporal();

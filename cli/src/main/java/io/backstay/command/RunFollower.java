@@ -152,7 +152,7 @@ public final class RunFollower {
     Command watch = new Command.Watch(status.operation(), status.volume());
     Reply reply = GroupConnection.accepted(servers.call(status.server(), watch));
     if (reply instanceof Reply.Operation operation) return operation.report();
-    throw new IOException("%s answered %s".formatted(status.server(), reply));
+    throw new IOException("%s answered %s".formatted(status.server(), reply.words()));
   }
 
   private static boolean isToldByServer(Optional<RunStatus> told) {

@@ -184,7 +184,7 @@ public final class RunStarter {
               .found(terminated.reason())
               .next("repeat the command to continue");
       case Outcome.Completed completed ->
-          throw new IllegalArgumentException(completed.run() + " was not refused");
+          throw new IllegalStateException(completed.run() + " was not refused");
     };
   }
 

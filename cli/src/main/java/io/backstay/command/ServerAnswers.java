@@ -47,7 +47,7 @@ public record ServerAnswers<T extends Reply>(Map<String, T> answers, List<NotDon
       try {
         Reply reply = GroupConnection.accepted(servers.call(server, command));
         if (!expected.isInstance(reply))
-          throw new IOException("%s answered %s".formatted(server, reply));
+          throw new IOException("%s answered %s".formatted(server, reply.words()));
         answers.put(server, expected.cast(reply));
       } catch (UnreachableException e) {
         notDone.add(new NotDone(server, RefusalCode.UNREACHABLE, String.valueOf(e.getMessage())));

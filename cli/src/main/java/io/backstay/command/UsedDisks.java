@@ -58,7 +58,7 @@ public record UsedDisks(List<String> lines) {
       throws IOException, InterruptedException, RefusedException {
     Reply reply = GroupConnection.accepted(servers.call(storage, new Command.ListVolumes()));
     if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes)))
-      throw new IOException("%s answered %s".formatted(storage, reply));
+      throw new IOException("%s answered %s".formatted(storage, reply.words()));
     return volumes.stream()
         .flatMap(volume ->
             volume.log().stream()
@@ -71,7 +71,7 @@ public record UsedDisks(List<String> lines) {
     Reply reply =
         GroupConnection.accepted(servers.call(archive, new Command.ListExports(Optional.empty())));
     if (!(reply instanceof Reply.Exports(List<ExportFacts> exports)))
-      throw new IOException("%s answered %s".formatted(archive, reply));
+      throw new IOException("%s answered %s".formatted(archive, reply.words()));
     return exports.stream()
         .flatMap(export ->
             of("the export %s of %s".formatted(export.name(), export.volume()), export.clients())

@@ -136,7 +136,7 @@ final class ServerRepairs {
                   .start()
                   .waitFor();
           case Step.Run _, Step.AcceptLoss _, Step.ByHand _, Step.OnHost _ ->
-              throw new IllegalArgumentException(step + " is not for a server");
+              throw new IllegalStateException(step + " is not for a server");
         };
     if (exit != 0)
       throw new RefusedException(

@@ -221,6 +221,22 @@ public record GroupFile(
     return with(place).with(hosts.orElseThrow().following(catalog));
   }
 
+  /** The same group under this host name, with all servers at the announced address. */
+  GroupFile at(String name) {
+    List<ServerRecord> moved =
+        servers.stream()
+            .map(server ->
+                new ServerRecord(
+                        server.name(),
+                        server.role(),
+                        name,
+                        hosts.orElseThrow().at(port(server.address())),
+                        server.metricsAddress())
+                    .withLabels(server.labels()))
+            .toList();
+    return new GroupFile(format, group, name, made, temporal, moved, removed, test, hosts);
+  }
+
   public GroupFile with(TemporalPlace place) {
     return new GroupFile(format, group, node, made, place, servers, removed, test, hosts);
   }

@@ -155,7 +155,10 @@ public record Layout(Path directory) {
     return directory.resolve("run").resolve("confirmed.json");
   }
 
-  /** The name of the host from which this one takes over, until the catalog knows that. */
+  /**
+   * The former host name of the servers here, after a takeover or a renaming, until the catalog
+   * knows the new one.
+   */
   public Path formerHost() {
     return directory.resolve("former-host");
   }

@@ -45,8 +45,7 @@ public record OperatorFiles(String name, Path certificate, Path key, Path ca, Si
     public Signer load() throws IOException {
       if (!Files.exists(key))
         throw new IOException(
-            "this host has no operator's key; give the command on the host that 'backstay up' names"
-                + " here");
+            "this host has no operator's key; run the command on the first host of the group");
       return Signer.load(key, certificate);
     }
   }

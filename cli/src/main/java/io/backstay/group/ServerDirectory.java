@@ -125,7 +125,7 @@ public final class ServerDirectory {
         .attempted("start " + server)
         .found(new String(SmallFile.read(reason), StandardCharsets.UTF_8))
         .next(
-            "delete this machine, or move %s away and let it join as another host. If you want to keep this one and not the other, switch the other one off for good, then: rm %s && backstay up"
+            "move %s away and let this machine join as another host. Keep that directory: it may have the only copy of what was written here. If you want to keep this one and not the other, switch the other one off for good, then: rm %s && backstay up"
                 .formatted(directory, reason));
   }
 

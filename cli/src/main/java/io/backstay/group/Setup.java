@@ -15,6 +15,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.worker.TemporalAccess;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -240,14 +241,12 @@ public final class Setup implements Closeable {
     Hosts hosts =
         Hosts.first(options.address().get(), options.listen(), port)
             .giving(group.hosts().map(Hosts::given).orElse(Set.of()));
-    GroupFile moved =
-        group
-            .with(hosts)
-            .with(group.temporal().announced(hosts))
-            .with(
-                group.servers().stream()
-                    .map(server -> server.withAddress(hosts.at(GroupFile.port(server.address()))))
-                    .toList());
+    // Other hosts, and paths such as HOST:/PATH, need its real name from now on.
+    String node =
+        group.hosts().isEmpty() ? NbdAddress.nodeName().orElse(group.node()) : group.node();
+    GroupFile moved = group.with(hosts).with(group.temporal().announced(hosts)).at(node);
+    if (!node.equals(group.node()))
+      SmallFile.replace(layout.formerHost(), group.node().getBytes(StandardCharsets.UTF_8));
     readdress(moved);
     moved.write(layout);
     return moved;
@@ -258,6 +257,7 @@ public final class Setup implements Closeable {
       Path file = layout.config(server.name());
       if (!Files.exists(file)) continue;
       ObjectNode config = (ObjectNode) Cbor.json().readTree(Files.readAllBytes(file));
+      config.put("node", moved.node());
       config.put("listen", moved.hosts().orElseThrow().listening(server.address()));
       config.put("catalog", moved.catalog().address());
       SmallFile.replace(

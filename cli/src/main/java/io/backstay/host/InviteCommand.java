@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -59,8 +60,8 @@ public final class InviteCommand extends ShellCommand {
       names = "--archives",
       paramLabel = "N",
       description =
-          "Number of archives on the host. Default: 1, or 0 with --proxies or --storages. For a "
-              + "host that joined before: the servers that it has.")
+          "Number of archives on the host. Default: 1, or 0 with --proxies or --storages. A "
+              + "host that joined before keeps its servers, and gets only those that are missing.")
   private Integer archives;
 
   @Option(
@@ -102,7 +103,8 @@ public final class InviteCommand extends ShellCommand {
     Hosts hosts = requireReady(group);
     Layout layout = shell.layout();
     Map<String, Role> servers = present(group);
-    if (servers.isEmpty()) servers = servers(layout);
+    boolean hasNumbers = archives != null || workers != null || proxies + storages > 0;
+    if (servers.isEmpty() || hasNumbers) servers.putAll(missing(layout, servers));
     new MisusedInvitations(layout).remove(host);
     String secret = secret();
     Instant until = shell.time().now().plus(Invitation.VALID_FOR);
@@ -168,9 +170,9 @@ public final class InviteCommand extends ShellCommand {
     return group.hosts().get();
   }
 
-  /** The servers of a host that is invited again. Empty if the command asks for others. */
+  /** The servers of a host that is invited again. */
   private Map<String, Role> present(GroupFile group) throws IOException, InterruptedException {
-    if (archives != null || workers != null || proxies + storages > 0) return Map.of();
+
     Map<String, Role> present = new TreeMap<>();
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       for (ServerRecord server : connection.servers(group).catalog().servers())
@@ -179,8 +181,8 @@ public final class InviteCommand extends ShellCommand {
     return present;
   }
 
-  /** The names of an unused invitation stay reserved. */
-  private Map<String, Role> servers(Layout layout)
+  /** The servers that the host still lacks. The names of an unused invitation stay reserved. */
+  private Map<String, Role> missing(Layout layout, Map<String, Role> present)
       throws IOException, InterruptedException, RefusedException {
     Map<Role, Integer> wished = new EnumMap<>(Role.class);
     wished.put(Role.STORAGE, storages);
@@ -192,17 +194,20 @@ public final class InviteCommand extends ShellCommand {
         throw new IllegalArgumentException(
             "0 to %d servers of role %s, not %d"
                 .formatted(SERVERS_MAX, role.getKey().word(), role.getValue()));
-    if (wished.values().stream().mapToInt(Integer::intValue).sum() == 0)
+    if (present.isEmpty() && wished.values().stream().mapToInt(Integer::intValue).sum() == 0)
       throw new IllegalArgumentException(
           "a host without any server has nothing to do in the group");
+    wished.replaceAll(
+        (role, count) -> Math.max(0, count - Collections.frequency(present.values(), role)));
     Optional<Invitation> unused =
         Invitation.of(layout, host)
             .filter(one -> one.key().isEmpty())
             .filter(one ->
                 wished.entrySet().stream()
                     .allMatch(role ->
-                        one.servers().values().stream().filter(role.getKey()::equals).count()
-                            == role.getValue()));
+                        Collections.frequency(one.servers().values(), role.getKey())
+                            == role.getValue()
+                                + Collections.frequency(present.values(), role.getKey())));
     return unused.isPresent()
         ? unused.get().servers()
         : new Group(layout, shell.launch(), shell.time())

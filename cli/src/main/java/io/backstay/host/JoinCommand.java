@@ -1,6 +1,7 @@
 package io.backstay.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.authority.Pem;
 import io.backstay.command.GroupConnection;
 import io.backstay.command.ShellCommand;
 import io.backstay.device.FileDirectory;
@@ -28,6 +29,7 @@ import java.net.ConnectException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -86,6 +88,7 @@ public final class JoinCommand extends ShellCommand {
     InvitationLine invitation = InvitationLine.parse(line.equals("-") ? firstLine() : line);
     Layout layout = shell.layout();
     Optional<GroupFile> present = present(layout);
+    if (present.isPresent()) requireMeant(present.get(), invitation, layout);
     layout.make();
     JoinRequest request = request(invitation, layout, present);
     JoinAnswer.Welcome welcome = ask(invitation, request).welcome().orElseThrow();
@@ -131,6 +134,27 @@ public final class JoinCommand extends ShellCommand {
             .attempted("join another group with the directory " + layout.directory())
             .found("group " + group.group())
             .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+  }
+
+  /** Checked before the first request, which would bind the invitation to the keys of this host. */
+  private static void requireMeant(GroupFile present, InvitationLine invitation, Layout layout)
+      throws IOException, RefusedException, CertificateException {
+    Path authority = layout.authority().resolve("ca.crt");
+    String attempted = "join as " + invitation.host();
+    if (!JoinChannel.fingerprint(
+            Pem.certificate(Files.readAllBytes(authority), authority.toString()))
+        .equals(invitation.authority()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_GROUP, "this host belongs to another group")
+              .attempted(attempted)
+              .found("group " + present.group())
+              .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+    if (!present.node().equals(invitation.host()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the invitation is for another host")
+              .attempted(attempted)
+              .found("this host already belongs to the group as " + present.node())
+              .next("paste the line on %s; it is still valid".formatted(invitation.host())));
   }
 
   /** The keys are created here and never leave this host. */
@@ -192,13 +216,7 @@ public final class JoinCommand extends ShellCommand {
       InvitationLine invitation,
       Layout layout,
       Optional<GroupFile> present)
-      throws IOException, RefusedException {
-    if (present.filter(its -> !its.group().equals(welcome.group())).isPresent())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_GROUP, "this host belongs to another group")
-              .attempted("join group " + welcome.group())
-              .found("group " + present.get().group())
-              .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+      throws IOException {
     for (Path directory : List.of(layout.authority(), layout.operator()))
       Files.createDirectories(directory);
     SmallFile.replace(layout.authority().resolve("ca.crt"), bytes(welcome.authority()));

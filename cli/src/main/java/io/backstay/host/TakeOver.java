@@ -4,17 +4,22 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.command.GroupConnection;
 import io.backstay.device.SmallFile;
+import io.backstay.group.CatalogCopies;
 import io.backstay.group.GroupFile;
+import io.backstay.group.GroupOptions;
 import io.backstay.group.Hosts;
 import io.backstay.group.Layout;
 import io.backstay.kit.KeptFile;
+import io.backstay.kit.KitKey;
 import io.backstay.kit.RecoveryKit;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
+import io.backstay.seam.Time;
 import io.backstay.server.OperatorKeys;
 import io.backstay.supervisor.Group;
+import io.backstay.supervisor.LostCatalog;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -22,6 +27,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
@@ -37,8 +44,10 @@ public final class TakeOver {
   private final Layout layout;
   private final Group processes;
   private final RecoveryKit kit;
+  private final Time time;
 
-  public TakeOver(Layout layout, Group processes, RecoveryKit kit) {
+  public TakeOver(Layout layout, Group processes, RecoveryKit kit, Time time) {
+    this.time = time;
     this.layout = layout;
     this.processes = processes;
     this.kit = kit;
@@ -50,15 +59,53 @@ public final class TakeOver {
   }
 
   /**
-   * The group's file is written last, so that what was interrupted is done again.
+   * Takes over, and starts the catalog and this host's own servers.
    *
+   * @param key of the kit; the supervisor needs it
    * @return how many files came from the kit
-   * @throws RefusedException {@code wrong-state} while the first host works
+   * @throws RefusedException {@code wrong-state} while the first host works, or if another host
+   *     takes over
    */
-  public int run(Consumer<String> say) throws IOException, InterruptedException, RefusedException {
+  public int run(KitKey key, Group.Opening connection, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
     GroupFile joined = GroupFile.read(layout);
     requireLost(joined);
     GroupFile lost = Cbor.json().readValue(kit.files().get(GROUP), GroupFile.class);
+    try (var _ = claim(joined, lost)) {
+      int files = convert(joined, lost, say);
+      key.write(layout.directory());
+      start(connection, say);
+      return files;
+    }
+  }
+
+  private TakeOverClaim claim(GroupFile joined, GroupFile lost)
+      throws IOException, InterruptedException, RefusedException {
+    String own = joined.hosts().orElseThrow().address();
+    Set<String> others = new TreeSet<>();
+    for (CatalogCopies.Found copy :
+        new CatalogCopies(layout, joined.group()).newest().stream().toList())
+      copy.copy().records().servers().forEach(server -> others.add(server.host()));
+    others.removeAll(List.of(own, joined.catalog().host()));
+    int port = lost.hosts().orElseThrow().invitationPort();
+    return TakeOverClaim.make(own, others, port, GroupFile.port(joined.catalog().address()), time);
+  }
+
+  /** The other lost servers start only when an operator confirms that their files are gone. */
+  private void start(Group.Opening connection, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    LostCatalog catalog = new LostCatalog(layout, GroupFile.read(layout));
+    if (catalog.look().isPresent()) catalog.replace();
+    try {
+      processes.up(GroupOptions.DEFAULT, connection, say);
+    } catch (RefusedException e) {
+      if (e.refusal().code() != RefusalCode.CORRUPT) throw e;
+    }
+  }
+
+  /** The group's file is written last, so that what was interrupted is done again. */
+  private int convert(GroupFile joined, GroupFile lost, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
     GroupFile here = lost.on(joined);
     say.accept("this host takes over from " + joined.catalog().host());
     processes.down(say); // they have to listen to another catalog

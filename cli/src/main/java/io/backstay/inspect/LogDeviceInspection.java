@@ -120,7 +120,8 @@ final class LogDeviceInspection {
       }
       case Valid(SuperSector second) -> {
         if (!second.layout().equals(chosen.layout()) || !second.uuid().equals(chosen.uuid())) {
-          findings.add(secondBytes, null, "the second super sector is of another log: " + second);
+          findings.add(
+              secondBytes, null, "the second super sector is of another log: " + second.uuid());
         }
       }
     }

@@ -11,9 +11,12 @@ import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Sends one notification when a finding appears, and one when it is resolved. If that fails, it
@@ -36,23 +39,43 @@ record Notifier(Layout layout, String group, NotifySettings settings, Time time,
     Map<String, Finding> first = byId(look.now());
     if (first.keySet().equals(told.keySet())) return 0;
     time.sleep(LOOK_AGAIN_AFTER);
-    Map<String, Finding> second = byId(look.now());
+    DoctorReport report = look.now();
+    Map<String, Finding> second = byId(report);
     int sent = 0;
-    for (Finding finding : second.values()) {
-      if (told.containsKey(finding.id()) || !first.containsKey(finding.id())) continue;
-      settings.send(Notification.found(group, time.now(), finding));
-      told.put(finding.id(), finding);
+    for (List<Finding> alike :
+        byCause(
+            second.values(), one -> !told.containsKey(one.id()) && first.containsKey(one.id()))) {
+      settings.send(Notification.found(group, time.now(), alike));
+      for (Finding finding : alike) told.put(finding.id(), finding);
       write(told);
       sent++;
     }
-    for (Finding finding : List.copyOf(told.values())) {
-      if (first.containsKey(finding.id()) || second.containsKey(finding.id())) continue;
-      settings.send(Notification.over(group, time.now(), finding));
-      told.remove(finding.id());
+    // While a server is unreachable, a finding of a volume may only have become invisible.
+    Predicate<Finding> isOver =
+        one ->
+            !first.containsKey(one.id())
+                && !second.containsKey(one.id())
+                && (one.volume().isEmpty() || report.unknown().isEmpty());
+    for (List<Finding> alike : byCause(told.values(), isOver)) {
+      settings.send(Notification.over(group, time.now(), alike));
+      for (Finding finding : alike) told.remove(finding.id());
       write(told);
       sent++;
     }
     return sent;
+  }
+
+  /**
+   * Findings at the same server are sent together, and so are those of one kind without a server.
+   */
+  private static Collection<List<Finding>> byCause(
+      Collection<Finding> all, Predicate<Finding> wanted) {
+    return all.stream()
+        .filter(wanted)
+        .collect(
+            Collectors.groupingBy(
+                one -> one.server().orElse(one.kind()), LinkedHashMap::new, Collectors.toList()))
+        .values();
   }
 
   private static Map<String, Finding> byId(DoctorReport diagnosis) {

@@ -134,6 +134,6 @@ public final class ArchivePoints {
       throws RefusedException, IOException, InterruptedException {
     Reply reply = GroupConnection.accepted(servers.call(archive, which));
     if (reply instanceof Reply.Points points) return points;
-    throw new IOException("%s answered %s".formatted(archive, reply));
+    throw new IOException("%s answered %s".formatted(archive, reply.words()));
   }
 }

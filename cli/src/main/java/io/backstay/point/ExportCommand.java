@@ -17,6 +17,7 @@ import io.backstay.policy.PointSource;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
+import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command.OpenExport;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -134,7 +135,8 @@ public final class ExportCommand extends ShellCommand {
     ExportedPoints.Opened opened =
         new ExportedPoints(servers)
             .open(points.archive(), chosen, new OpenExport(volume, gid, called, writable));
-    shell.output().object(opened, () -> text(opened, chosen));
+    String note = elsewhere(opened, shell.group());
+    shell.output().object(opened, () -> text(opened, chosen) + note);
     return opened.trouble().isPresent() ? Failure.EXIT_FAILED : 0;
   }
 
@@ -148,6 +150,13 @@ public final class ExportCommand extends ShellCommand {
                 .orElse("not served: " + opened.trouble().orElse("its archive does not say why")));
   }
 
+  private static String elsewhere(ExportedPoints.Opened opened, GroupFile group) {
+    return group.has(opened.archive())
+            || opened.nbdUri().filter(uri -> uri.startsWith("nbd+unix:")).isEmpty()
+        ? ""
+        : "%nthis socket is on host %s: use it there".formatted(opened.host());
+  }
+
   private int list(Servers servers) throws RefusedException, IOException, InterruptedException {
     String attempted = "list the exports of " + (volume == null ? "the group" : volume);
     ServerAnswers<Reply.Exports> answered =
@@ -155,7 +164,8 @@ public final class ExportCommand extends ShellCommand {
             .ask(archives(servers), Optional.ofNullable(volume))
             .orRefused(attempted);
     List<ExportedPoints.Open> open = ExportedPoints.all(answered);
-    shell.output().list(open, () -> table(open));
+    CatalogView catalog = servers.catalog();
+    shell.output().list(open, () -> table(open, catalog));
     return answered.end(shell.output(), attempted);
   }
 
@@ -166,9 +176,10 @@ public final class ExportCommand extends ShellCommand {
         : List.of(archive);
   }
 
-  private static String table(List<ExportedPoints.Open> open) {
+  private static String table(List<ExportedPoints.Open> open, CatalogView catalog) {
     if (open.isEmpty()) return "no exports";
-    Table table = new Table("export", "volume", "gid", "writable", "archive", "since", "nbd");
+    Table table =
+        new Table("export", "volume", "gid", "writable", "archive", "host", "since", "nbd");
     for (ExportedPoints.Open one : open) {
       table.row(
           one.name(),
@@ -176,6 +187,7 @@ public final class ExportCommand extends ShellCommand {
           one.gid(),
           one.writable() ? "yes" : "no",
           one.archive(),
+          catalog.server(one.archive()).map(ServerRecord::node).orElse(null),
           Quantity.time(one.since()),
           one.trouble().or(one::nbdUri).orElse(null));
     }

@@ -6,6 +6,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
@@ -27,6 +28,7 @@ final class ExportedPoints {
 
   /**
    * @param time of the point
+   * @param host of the archive, where a socket in the address is
    * @param gapSeconds from that time to the requested time (rule M4); empty if no time was
    *     requested
    */
@@ -38,6 +40,7 @@ final class ExportedPoints {
       Optional<String> nbdUri,
       Instant time,
       String archive,
+      String host,
       Optional<Double> gapSeconds,
       Optional<ChosenPoint.Evidence> gapEvidence,
       Optional<String> trouble) {}
@@ -81,7 +84,7 @@ final class ExportedPoints {
       throws RefusedException, IOException, InterruptedException {
     Reply reply = GroupConnection.accepted(servers.call(archive, request));
     if (!(reply instanceof Reply.Exports(List<ExportFacts> exports)) || exports.size() != 1)
-      throw new IOException("%s answered %s".formatted(archive, reply));
+      throw new IOException("%s answered %s".formatted(archive, reply.words()));
     ExportFacts facts = exports.getFirst();
     return new Opened(
         facts.volume(),
@@ -91,6 +94,7 @@ final class ExportedPoints {
         facts.nbdUri(),
         chosen.point().time(),
         archive,
+        servers.catalog().server(archive).map(ServerRecord::node).orElse(""),
         chosen.gap().map(ChosenPoint.Gap::seconds),
         chosen.gap().map(ChosenPoint.Gap::evidence),
         facts.trouble());

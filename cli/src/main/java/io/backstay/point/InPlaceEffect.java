@@ -93,7 +93,7 @@ record InPlaceEffect(
       throws RefusedException, IOException, InterruptedException {
     Reply reply = GroupConnection.accepted(servers.call(record.storage(), new ListVolumes()));
     if (!(reply instanceof Reply.Volumes volumes))
-      throw new IOException("%s answered %s".formatted(record.storage(), reply));
+      throw new IOException("%s answered %s".formatted(record.storage(), reply.words()));
     return volumes
         .find(record.volume())
         .filter(its ->

@@ -36,7 +36,7 @@ record RemovalPreview(String volume, String archive, @JsonUnwrapped RemovalSumma
       throws RefusedException, IOException, InterruptedException {
     Reply reply = GroupConnection.accepted(servers.call(archive, plan));
     if (!(reply instanceof Reply.Fates fates))
-      throw new IOException("%s answered %s".formatted(archive, reply));
+      throw new IOException("%s answered %s".formatted(archive, reply.words()));
     return new RemovalPreview(volume, archive, fates.summary());
   }
 

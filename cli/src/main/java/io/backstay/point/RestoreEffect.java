@@ -99,7 +99,7 @@ record RestoreEffect(
     ExamineTarget ask = new ExamineTarget(plan.volume(), plan.gid(), plan.sizeBytes(), plan.path());
     Reply reply = GroupConnection.accepted(servers.call(writer, ask));
     if (reply instanceof Reply.DeviceFound found) return found.facts();
-    throw new IOException("%s answered %s".formatted(writer, reply));
+    throw new IOException("%s answered %s".formatted(writer, reply.words()));
   }
 
   /** The text for a dry run, and for the question before the real restore. */

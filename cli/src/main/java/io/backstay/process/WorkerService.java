@@ -67,7 +67,8 @@ final class WorkerService implements RoleService {
     if (command instanceof Command.DescribeWorker)
       return new Reply.WorkerFacts(
           worker.flatMap(BackstayWorker::trouble),
-          worker.map(BackstayWorker::stuck).orElse(List.of()));
+          worker.map(BackstayWorker::stuck).orElse(List.of()),
+          worker.filter(BackstayWorker::reachesTemporal).isEmpty());
     throw new RefusedException(
         RefusalCode.UNSUPPORTED, "a worker does not know " + command.getClass().getSimpleName());
   }

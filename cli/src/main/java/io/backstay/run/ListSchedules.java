@@ -72,7 +72,11 @@ final class ListSchedules extends ShellCommand {
         for (ScheduleRecord record : records)
           rows.add(row(record, schedules.found(record.name()), runs));
       } catch (UnreachableException e) {
-        away = Optional.of("no run begins, Temporal cannot be reached: " + e.getMessage());
+        String what =
+            connection.operator().exist()
+                ? "no run begins, Temporal cannot be reached"
+                : "their runs are not shown";
+        away = Optional.of(what + ": " + e.getMessage());
         rows.clear();
         for (ScheduleRecord record : records) rows.add(row(record));
       }

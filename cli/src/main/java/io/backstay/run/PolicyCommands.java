@@ -2,6 +2,7 @@ package io.backstay.run;
 
 import io.backstay.command.AtOnce;
 import io.backstay.command.GroupConnection;
+import io.backstay.command.RetentionSurvey;
 import io.backstay.command.Shell;
 import io.backstay.command.ShellCommand;
 import io.backstay.group.GroupFile;
@@ -10,12 +11,15 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.SharedRetention;
 import io.backstay.policy.Lateness;
 import io.backstay.terminal.DailyTime;
 import io.backstay.terminal.Table;
+import io.backstay.wire.CatalogView;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
 import io.backstay.workflow.Grants;
@@ -106,7 +110,7 @@ public final class PolicyCommands {
         description =
             "How long points stay, such as 14d,12m: one for each of the last 14 days and 12 months."
                 + " h, d, w, m and y are hours, days, weeks, months and years. All points of the"
-                + " last 2 days stay as well. Default: all points stay.")
+                + " last 2 days stay as well. Applies to every copy that has no retention policy of its own. Default: all points stay.")
     private String keep;
 
     @Option(
@@ -131,7 +135,11 @@ public final class PolicyCommands {
         throw new IllegalArgumentException("--every is at least 1m, not " + every);
       Optional<RetentionPolicy> policy =
           Optional.ofNullable(keep).map(text -> Keep.parse(text, DailyTime.zone(zone)));
-      List<ScheduleRecord> schedules = schedules(interval, policy);
+      CatalogView view;
+      try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
+        view = connection.servers(shell.group()).catalog();
+      }
+      List<ScheduleRecord> schedules = schedules(interval, policy, view);
       ScheduleCommands.change(
           shell,
           name,
@@ -143,10 +151,18 @@ public final class PolicyCommands {
                   policy.map(its -> "keeps " + Keep.words(its)).orElse("keeps all points"),
                   copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies)),
           (all, _, _) -> add(all, schedules));
+      if (policy.isPresent())
+        RetentionSurvey.tell(
+            shell,
+            view.volumes().keySet().stream()
+                .filter(Names.matching(volumes).asMatchPredicate())
+                .sorted()
+                .toList());
       return 0;
     }
 
-    private List<ScheduleRecord> schedules(Duration interval, Optional<RetentionPolicy> policy)
+    private List<ScheduleRecord> schedules(
+        Duration interval, Optional<RetentionPolicy> policy, CatalogView view)
         throws IOException, RefusedException {
       List<ScheduleRecord> schedules = new ArrayList<>();
       When often = new When.Every(interval);
@@ -157,7 +173,10 @@ public final class PolicyCommands {
       String grant = sign(new SharedRetention(shell.group().group(), volumes, policy.get()));
       When daily = new When.Every(Duration.ofDays(1));
       schedules.add(schedule(name + "-keep", RETAIN, Map.of("grant", grant), daily));
-      for (String archive : copies)
+      // Any archive may get a second copy later, unless it is the only one.
+      List<String> archives =
+          view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).sorted().toList();
+      for (String archive : archives.size() > 1 ? archives : List.<String>of())
         schedules.add(
             schedule(
                 name + "-keep-" + archive,

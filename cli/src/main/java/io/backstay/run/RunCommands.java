@@ -15,6 +15,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.StuckRun;
 import io.backstay.terminal.MissingAnswers;
+import io.backstay.terminal.NoOperatorKeyException;
 import io.backstay.terminal.Quantity;
 import io.backstay.terminal.Table;
 import io.backstay.terminal.WaitingFor;
@@ -153,6 +154,7 @@ public final class RunCommands {
             connection.runs(group).list(its, which, limit).stream().map(Listed::of).toList(),
             Map.of());
       } catch (UnreachableException e) {
+        if (e.getCause() instanceof NoOperatorKeyException) throw e;
         KnownOperations known =
             KnownOperations.ask(connection.servers(group), group, its, e.getMessage());
         return answer(

@@ -64,6 +64,16 @@ final class CurrentOperations {
     }
   }
 
+  /** The operations that cannot continue without a person. */
+  List<OperationReport> blocked() {
+    return details.values().stream()
+        .flatMap(byVolume -> byVolume.values().stream())
+        .flatMap(List::stream)
+        .filter(report -> report.obstacle().isPresent())
+        .sorted(Comparator.comparing(OperationReport::volume))
+        .toList();
+  }
+
   /** Sorted so that waiting operations come first. */
   List<CurrentOperation> all() {
     return busy.stream()

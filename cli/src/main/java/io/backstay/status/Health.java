@@ -65,7 +65,7 @@ public record Health(Level level, int volumes, List<Finding> findings) {
     List<Problem> problems =
         names.isEmpty()
             ? report.problems()
-            : volumes.stream().flatMap(volume -> volume.problems().stream()).toList();
+            : volumes.stream().flatMap(volume -> problems(volume, report)).toList();
     for (Problem problem : problems)
       findings.add(
           new Finding(
@@ -76,6 +76,22 @@ public record Health(Level level, int volumes, List<Finding> findings) {
     findings.sort(Comparator.comparing(finding -> -rank(finding.level())));
     Level worst = findings.isEmpty() ? Level.OK : findings.getFirst().level();
     return new Health(worst, volumes.size(), List.copyOf(findings));
+  }
+
+  /** A full disk of one of its servers is a problem of the volume, even if nothing waits yet. */
+  private static Stream<Problem> problems(StatusReport.Volume volume, StatusReport report) {
+    List<String> full =
+        ServerDisk.of(volume, report).stream()
+            .filter(ServerDisk::isFull)
+            .map(ServerDisk::server)
+            .toList();
+    boolean isTold =
+        volume.problems().stream().anyMatch(one -> one.kind() == Problem.Kind.DISK_FULL);
+    return Stream.concat(
+        volume.problems().stream(),
+        report.serverProblems().stream()
+            .filter(one ->
+                !isTold && one.kind() == Problem.Kind.DISK_FULL && full.contains(one.about())));
   }
 
   /** The volumes for which {@code check} would not say OK with its default limits, worst first. */

@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +35,19 @@ import java.util.stream.Collectors;
 
 /** Finds problems of servers, Temporal, the supervisor and disks. */
 final class ServerProblems {
+  private static final List<Kind> MAIN_FIRST =
+      List.of(
+          Kind.CATALOG_AWAY,
+          Kind.STORAGE_AWAY,
+          Kind.ARCHIVE_AWAY,
+          Kind.PROXY_AWAY,
+          Kind.TEMPORAL_AWAY,
+          Kind.WORKER_AWAY);
+
   private static final Step UP = new Step.Up(List.of());
+
+  private static final String ONLY_THERE =
+      "all volumes and points that only the deleted machine has; nobody has checked which these are";
 
   /** A process that does not answer. */
   private record Silent(
@@ -197,7 +210,7 @@ final class ServerProblems {
     GroupFiles files = new GroupFiles(layout);
     List<String> broken = files.broken();
     if (!broken.isEmpty()) all.add(files.problem(broken));
-    for (Silent one : silent) all.add(problem(one, volumes));
+    all.addAll(unreachable(volumes));
     if (!group.isOfOperator() && report.supervisor().state() != StatusReport.State.UP)
       all.add(
           new Problem(
@@ -211,6 +224,47 @@ final class ServerProblems {
     all.addAll(certificates());
     all.addAll(invitations());
     return all;
+  }
+
+  /** If no process of another host answers, that is one finding, named after its main server. */
+  private List<Problem> unreachable(List<VolumeDiagnosis> volumes) {
+    Map<String, List<Silent>> byCause = new LinkedHashMap<>();
+    for (Silent one : silent)
+      byCause
+          .computeIfAbsent(
+              host(one.name()).filter(this::isSilent).map("host "::concat).orElse(one.name()),
+              _ -> new ArrayList<>())
+          .add(one);
+    List<Problem> problems = new ArrayList<>();
+    byCause.forEach((cause, all) -> {
+      List<Problem> each =
+          all.stream()
+              .sorted(Comparator.comparing(one -> MAIN_FIRST.indexOf(one.away())))
+              .map(one -> problem(one, volumes))
+              .toList();
+      problems.add(each.size() == 1 ? each.getFirst() : together(cause, each));
+    });
+    return problems;
+  }
+
+  private boolean isSilent(String host) {
+    return report.servers().stream()
+        .filter(server -> ServerRecord.hostOf(server.address()).equals(host))
+        .noneMatch(server -> server.state() == StatusReport.State.UP);
+  }
+
+  private static Problem together(String host, List<Problem> each) {
+    Problem main = each.getFirst();
+    String names = each.stream().map(Problem::about).collect(Collectors.joining(", "));
+    return new Problem(
+        main.kind(),
+        main.on(),
+        main.since(),
+        List.of(
+            "no server of %s answers (%s): %s".formatted(host, names, main.evidence().getFirst())),
+        main.remedy(),
+        List.of(),
+        each.stream().flatMap(one -> one.otherwise().stream()).distinct().toList());
   }
 
   /**
@@ -278,8 +332,9 @@ final class ServerProblems {
         keepsAside
             ? Remedy.harmless(Way.RESTART, new Step.Rejoin(server.name()))
             : Remedy.byHand(
-                "mount the disk that %1$s had before. If it is lost, move %2$s away, and type 'backstay up --replace %1$s'"
-                    .formatted(server.name(), layout.serverDirectory(server.name()))));
+                    "mount the disk that %1$s had before. If it is lost, move %2$s away, and type 'backstay up --replace %1$s'"
+                        .formatted(server.name(), layout.serverDirectory(server.name())))
+                .losing("if you replace it: what clients wrote there in the other history"));
   }
 
   private static String words(StatusReport.Server server) {
@@ -306,7 +361,8 @@ final class ServerProblems {
                     "a second machine, at %s, has the same %s with older data. It was stopped there"
                         .formatted(ServerRecord.hostOf(copy.address()), copy.server())),
                 Remedy.byHand(
-                    "delete that machine, or see there what to do: backstay doctor. This finding ends after a day"),
+                        "run 'backstay doctor' on that machine, and copy what only it has before you delete it. This finding ends after a day")
+                    .losing(ONLY_THERE),
                 List.of(),
                 List.of()))
         .toList();
@@ -337,7 +393,12 @@ final class ServerProblems {
       Refusal why = missing.get().why();
       String found = "%s: %s".formatted(why.message(), why.found());
       if (missing.get().isCopy())
-        return problem(one, Kind.SERVER_COPIED, found, Remedy.byHand(why.next()), List.of());
+        return problem(
+            one,
+            Kind.SERVER_COPIED,
+            found,
+            Remedy.byHand(why.next()).losing(ONLY_THERE),
+            List.of());
       return missing.get().isElsewhere()
           ? problem(one, one.away(), found, unmounted(one.name()), List.of())
           : problem(

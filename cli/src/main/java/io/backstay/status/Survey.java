@@ -136,6 +136,8 @@ public final class Survey {
     CrashLoops crashes =
         new CrashLoops(layout, new CrashLog(layout).all(now), elsewhere, facts, now);
     StatusReport servers = servers(now, operations.all(), crashes);
+    BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
+    List<Problem> moved = known.map(MovedSources::in).orElse(List.of());
     try {
       GroupDiagnosis.Result diagnosis =
           new GroupDiagnosis(
@@ -146,16 +148,16 @@ public final class Survey {
                   this::question,
                   all -> askAll(all).await(ANSWER_MAX))
               .of(records());
-      return servers.with(
-          records().stream()
-              .map(record ->
-                  new VolumeView(
-                          record,
-                          heard,
-                          crashes.explain(record, diagnosis.ofVolumes().get(record.volume())))
-                      .report())
-              .toList(),
-          Stream.concat(crashes.explain(diagnosis.ofServers()).stream(), runs().stream()).toList());
+      List<StatusReport.Volume> reports = new ArrayList<>();
+      for (ProtectionRecord record : records()) {
+        List<Problem> problems =
+            new ArrayList<>(crashes.explain(record, diagnosis.ofVolumes().get(record.volume())));
+        moved.stream().filter(one -> one.concerns(record.volume())).forEach(problems::add);
+        reports.add(
+            new VolumeView(record, heard, blocked.explain(record.volume(), problems)).report());
+      }
+      List<Problem> ofServers = blocked.explain(crashes.explain(diagnosis.ofServers()));
+      return servers.with(reports, Stream.concat(ofServers.stream(), runs().stream()).toList());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -172,7 +174,8 @@ public final class Survey {
 
   private List<Problem> runs() {
     List<Problem> problems = new ArrayList<>();
-    problems.addAll(RunProblems.of(workers));
+    // Without Temporal, what the workers report is only a symptom.
+    if (facts.containsKey(Member.TEMPORAL)) problems.addAll(RunProblems.of(workers));
     known.ifPresent(view -> problems.addAll(RunProblems.of(schedules, view)));
     return problems;
   }
@@ -277,7 +280,8 @@ public final class Survey {
 
   /** Temporal listens only on the host of the workers. */
   private void hearOfTemporal() {
-    if (workers.values().stream().anyMatch(worker -> worker.trouble().isEmpty()))
+    if (workers.values().stream()
+        .anyMatch(worker -> worker.trouble().isEmpty() && !worker.isCutOff()))
       facts.put(Member.TEMPORAL, new Reply.Done());
     else troubles.put(Member.TEMPORAL, "no worker is connected to it");
   }

@@ -166,7 +166,7 @@ public final class Group {
             .attempted("start the group in " + layout.directory())
             .found("the catalog of the group is at %s now".formatted(other.get()))
             .next(
-                "to use this host again, move %s away; then there: backstay host invite %s"
+                "to use this host again, move %s away and keep it; then there: backstay host invite %s --storages 1. Until then, the disks of this host are not backed up"
                     .formatted(layout.directory(), group.node())));
   }
 

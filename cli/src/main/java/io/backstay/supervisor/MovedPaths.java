@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import org.slf4j.Logger;
@@ -62,7 +63,9 @@ final class MovedPaths {
                 operator
                     .signing()
                     .load()
-                    .sign(new PathPermission(group.group(), former.volume(), here))));
+                    .sign(
+                        new PathPermission(
+                            group.group(), former.volume(), here, Optional.of(lost)))));
       } catch (RefusedException e) {
         LOG.warn("paths of the former host stay forbidden: {}", e.refusal());
       }

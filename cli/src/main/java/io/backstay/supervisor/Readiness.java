@@ -120,7 +120,7 @@ final class Readiness {
         && facts.group().equals(group.group())) {
       return;
     }
-    throw new IOException("%s answered %s".formatted(server.address(), reply));
+    throw new IOException("%s answered %s".formatted(server.address(), reply.words()));
   }
 
   private void await(List<Check> checks, Consumer<String> say)

@@ -59,6 +59,11 @@ public record Failure(
   public static Failure of(Throwable thrown, String attempted) {
     return switch (thrown) {
       case RefusedException refused -> of(refused.refusal()).orAttempted(attempted);
+      case UnreachableException away when away.getCause() instanceof NoOperatorKeyException key ->
+          of(
+              Refusal.of(RefusalCode.NOT_AUTHORISED, "this host has no operator's key")
+                  .attempted(attempted)
+                  .next(key.getMessage()));
       case UnreachableException away ->
           of(
               Refusal.of(RefusalCode.UNREACHABLE, "a server cannot be reached")

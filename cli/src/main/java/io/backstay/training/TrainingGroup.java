@@ -111,7 +111,8 @@ final class TrainingGroup {
     }
     if (!(reply instanceof Reply.Operation over)
         || over.report().state() != OperationReport.State.DONE) {
-      throw new IOException("the training's %s at %s ended with %s".formatted(step, server, reply));
+      throw new IOException(
+          "the training's %s at %s ended with %s".formatted(step, server, reply.words()));
     }
   }
 

@@ -55,7 +55,7 @@ final class TrainingLog {
     }
     Reply reply = group.ask(storage, new Command.TakeSnapshot(NAME, Optional.empty()));
     if (!(reply instanceof Reply.SnapshotTaken(var cut)))
-      throw new IOException("the training's snapshot ended with " + reply);
+      throw new IOException("the training's snapshot ended with " + reply.words());
     group.ask(storage, new Command.Kick(NAME));
     group.awaitPoint(NAME, cut.gid());
     group.carryOut(archive.name(), NAME, "verify", 0, new Work.Verify(cut.gid(), 0));

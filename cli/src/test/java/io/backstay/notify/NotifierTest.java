@@ -9,6 +9,7 @@ import io.backstay.doctor.Finding;
 import io.backstay.group.Layout;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.terminal.Schema;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -105,6 +106,19 @@ class NotifierTest {
         .extracting(one -> one.path("event").asText())
         .containsExactly("found", "over");
     assertThat(sent().getFirst().path("text").asText()).contains("a0").contains("backstay up");
+  }
+
+  @Test
+  void findingsAtOneServerAreOneNotification() throws Exception {
+    String command = "cat >> %1$s/sent; echo >> %1$s/sent".formatted(directory);
+
+    assertThat(look(command, List.of("x", "y", "z"), List.of("x", "y", "z"))).isEqualTo(1);
+    assertThat(look(command, List.of(), List.of())).isEqualTo(1);
+
+    assertThat(sent())
+        .extracting(one -> one.path("related").toString())
+        .containsOnly("[\"y\",\"z\"]");
+    assertThat(Schema.of("notification").misfits(sent().getFirst())).isEmpty();
   }
 
   @Test

@@ -85,10 +85,11 @@ class ChangedHostsTest {
     assertThat(await("h3", false, "backstay --dir ~/alice volume list").err())
         .contains("does not belong to the group");
 
-    String more = hosts.succeed("h1", List.of("backstay host invite h2 --workers 1 --archives 0"));
+    String more = hosts.succeed("h1", List.of("backstay host invite h2 --workers 2 --archives 1"));
     assertThat(hosts.succeed("h2", List.of("backstay join " + more.strip())))
         .as("one more server for a host that has some")
-        .contains("worker w2 at h2");
+        .contains("worker w2 at h2")
+        .doesNotContain("a2");
 
     move("h2", DIRECTORY, "h3", DIRECTORY);
     RealHosts.Answer clone = hosts.run("h3", "backstay up");

@@ -177,7 +177,8 @@ final class Replication {
     return switch (at.parts().servers().call(work.archive(), which)) {
       case Reply.Points page -> page;
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
-      case Reply other -> throw new IOException("a request for points was answered with " + other);
+      case Reply other ->
+          throw new IOException("a request for points was answered with " + other.words());
     };
   }
 
@@ -304,7 +305,8 @@ final class Replication {
         at.store().update(volume, before -> before.under(newer.get(), record));
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
-      case Message other -> throw new IOException("an offer of diffs was answered with " + other);
+      case Message other ->
+          throw new IOException("an offer of diffs was answered with " + other.words());
     }
   }
 
@@ -351,7 +353,8 @@ final class Replication {
                             to, refusal.message())); // try again when that operation has ended
             case Message.Answer(Reply.Refused refused) ->
                 throw new RefusedException(refused.refusal());
-            case Message other -> throw new IOException("%s answered %s".formatted(to, other));
+            case Message other ->
+                throw new IOException("%s answered %s".formatted(to, other.words()));
           };
       if (resume.committed().isPresent()) return;
       operation.step("sending point %d to %s".formatted(point.gid(), to), point.sizeBytes());

@@ -103,7 +103,8 @@ final class RestoreRun {
             case Message.Answer(Reply.Refused refused) ->
                 throw new RefusedException(refused.refusal());
             case Message other ->
-                throw new IOException(receiver.server() + " answered a restore with " + other);
+                throw new IOException(
+                    receiver.server() + " answered a restore with " + other.words());
           };
       if (resume.committed().isPresent()) return;
       operation.step("sending", image.sizeBytes());

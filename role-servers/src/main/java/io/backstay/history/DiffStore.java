@@ -480,7 +480,7 @@ public final class DiffStore {
     try (var _ = changing.hold()) {
       for (KeptDiff part : parts.subList(1, parts.size()))
         if (!isMergeable(part))
-          throw new IOException("%s is now marked as kept".formatted(part.begin()));
+          throw new IOException("gid %d is now marked as kept".formatted(part.begin().gid()));
       KeptDiff merged = commit(draft, sidecar, isMergeable(parts.getFirst()));
       remove(Diffs.of(parts), merged.toString());
     }

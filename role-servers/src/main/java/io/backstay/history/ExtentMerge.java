@@ -31,7 +31,9 @@ final class ExtentMerge implements ExtentStream {
       Optional<Extent> next = stream.next();
       if (next.isEmpty()) return false;
       if (extent != null && next.get().at() < extent.end())
-        throw new IOException("%s after %s: a diff is not sorted".formatted(next.get(), extent));
+        throw new IOException(
+            "sector %d after sector %d: a diff is not sorted"
+                .formatted(next.get().at(), extent.end()));
       extent = next.get();
       return true;
     }

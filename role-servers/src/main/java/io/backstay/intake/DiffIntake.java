@@ -8,6 +8,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Session;
+import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
 import io.backstay.points.EarlierVolumes;
 import io.backstay.points.VolumeDiffs;
@@ -78,7 +79,7 @@ public final class DiffIntake {
             diffs.quiet(volume, idle.session(), idle.gid(), notInFuture(idle.at()));
         case Message other -> {
           frame.payload().close();
-          throw new IOException("a wdiff transfer got " + other);
+          throw new IOException("a wdiff transfer got " + other.words());
         }
       }
     }
@@ -112,8 +113,10 @@ public final class DiffIntake {
                 "send diffs of %s from %s to %s"
                     .formatted(record.volume(), peer.name(), parts.config().name()))
             .found(
-                "the record names %s and archives %s"
-                    .formatted(record.shipping(), record.copies())));
+                "the record names proxies %s and archives %s"
+                    .formatted(
+                        record.shipping().map(Shipping::allProxies).orElse(List.of()),
+                        record.copies())));
   }
 
   /** Both sides keep the newer one of their two records (rule M3). */
@@ -152,8 +155,8 @@ public final class DiffIntake {
     if (known.mayReach(session, gid)
         && !(isNew && known.sessions().pending().size() >= PENDING_MAX)) return;
     throw new IOException(
-        "a diff of session %d up to gid %d, known are %s and gid %d"
-            .formatted(session, gid, known.sessions(), known.nextGid()));
+        "a diff of session %d up to gid %d is too far ahead of gid %d"
+            .formatted(session, gid, known.nextGid()));
   }
 
   private record Answer(Verdict verdict, String found) {}
@@ -179,7 +182,7 @@ public final class DiffIntake {
     Session session = sidecar.session();
     if (known.sessions().isClosed(session) || diffs.hasOther(volume, session))
       return new Answer(
-          Verdict.CLOSED_SESSION, "%s, known are %s".formatted(session, known.sessions()));
+          Verdict.CLOSED_SESSION, "%s is closed, or is of another log".formatted(session));
     if (sidecar.volumeBytes() > known.record().get().sizeBytes())
       return new Answer(
           Verdict.TOO_SMALL,
@@ -259,6 +262,6 @@ public final class DiffIntake {
     frame.payload().close();
     throw new IOException(
         "expected the wdiff from byte %d of %d, got %s with %d bytes"
-            .formatted(at, sidecar.fileBytes(), frame.message(), bytes));
+            .formatted(at, sidecar.fileBytes(), frame.message().words(), bytes));
   }
 }

@@ -177,7 +177,7 @@ public final class Intakes {
       throw new RefusedException(
           Refusal.of(RefusalCode.BAD_INPUT, "the image is too far ahead of the points here")
               .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
-              .found("known are %s and gid %d".formatted(volume.sessions(), volume.nextGid())));
+              .found("the next gid here is %d".formatted(volume.nextGid())));
     if (at.histories().isContradicted(open.volume(), origin.begin()))
       throw new RefusedException(
           Refusal.of(RefusalCode.SOURCE_OLD, "the archive has newer writes of this log")

@@ -82,8 +82,14 @@ final class SessionSwitch {
   private RefusedException conflict(int number, Optional<Long> firstGid) {
     return new RefusedException(
         Refusal.of(RefusalCode.VERSION_CONFLICT, "sessions and gids must increase")
-            .attempted("begin session %d of %s from gid %s".formatted(number, volume, firstGid))
-            .found("session %d, last gid %s".formatted(cuts.session().number(), cuts.lastGid())));
+            .attempted(
+                "begin session %d of %s from gid %s"
+                    .formatted(number, volume, firstGid.map(String::valueOf).orElse("none")))
+            .found(
+                "session %d, last gid %s"
+                    .formatted(
+                        cuts.session().number(),
+                        cuts.lastGid().map(String::valueOf).orElse("none"))));
   }
 
   private void drain() throws IOException, InterruptedException {

@@ -182,7 +182,8 @@ final class UnneededDiffs {
               .filter(point -> point.clean())
               .forEach(point -> points.add(point.gid()));
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
-      case Reply other -> throw new IOException("a request for points was answered with " + other);
+      case Reply other ->
+          throw new IOException("a request for points was answered with " + other.words());
     }
     return points;
   }

@@ -157,7 +157,8 @@ final class WdiffSender implements Runnable {
         if (newer.isPresent()) take(newer.get());
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
-      case Message other -> throw new IOException("an offer of diffs was answered with " + other);
+      case Message other ->
+          throw new IOException("an offer of diffs was answered with " + other.words());
     }
   }
 

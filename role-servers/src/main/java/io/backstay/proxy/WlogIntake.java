@@ -106,7 +106,7 @@ final class WlogIntake {
       }
       case Message other -> {
         frame.payload().close();
-        throw new IOException("a wlog transfer got " + other);
+        throw new IOException("a wlog transfer got " + other.words());
       }
     }
   }
@@ -147,7 +147,7 @@ final class WlogIntake {
             || payload.sizeBytes() > into.remaining())
           throw new IOException(
               "expected packs from lsid %d, at most %d bytes; got %s with %d"
-                  .formatted(lsid, into.remaining(), frame.message(), payload.sizeBytes()));
+                  .formatted(lsid, into.remaining(), frame.message().words(), payload.sizeBytes()));
         if (payload.firstDamagedBlock() >= 0)
           throw new IOException("the packs at lsid %d were damaged in transfer".formatted(lsid));
         into.put(payload.bytes());

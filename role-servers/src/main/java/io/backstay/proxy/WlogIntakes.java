@@ -5,6 +5,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Guard;
@@ -82,7 +83,11 @@ final class WlogIntakes {
     requireSender(peer, record);
     String self = parts.config().name();
     if (record.shipping().filter(its -> its.proxies().contains(self)).isEmpty())
-      throw refused(peer, record, "%s, not %s".formatted(record.shipping(), self));
+      throw refused(
+          peer,
+          record,
+          "proxies %s, not %s"
+              .formatted(record.shipping().map(Shipping::proxies).orElse(List.of()), self));
   }
 
   /** A storage may send only the log of its own volumes (rule K5). */

@@ -172,7 +172,7 @@ final class HealRun {
       case StoredBlocks blocks -> blocks;
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
       case Reply other ->
-          throw new IOException("%s answered with %s".formatted(work.from(), other));
+          throw new IOException("%s answered with %s".formatted(work.from(), other.words()));
     };
   }
 

@@ -74,7 +74,7 @@ final class SamePoint implements AutoCloseable {
     Reply reply = parts.servers().call(archive, command);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     if (!expected.isInstance(reply))
-      throw new IOException("%s answered with %s".formatted(archive, reply));
+      throw new IOException("%s answered with %s".formatted(archive, reply.words()));
     return expected.cast(reply);
   }
 

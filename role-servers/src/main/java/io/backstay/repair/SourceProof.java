@@ -122,7 +122,8 @@ final class SourceProof {
     return switch (at.parts().servers().call(storage, wanted)) {
       case SourceHashes hashes -> hashes;
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
-      case Reply other -> throw new IOException("%s answered with %s".formatted(storage, other));
+      case Reply other ->
+          throw new IOException("%s answered with %s".formatted(storage, other.words()));
     };
   }
 

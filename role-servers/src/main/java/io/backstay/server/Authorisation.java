@@ -6,6 +6,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.wire.Peer;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Checks that a peer has one of some roles (rule K5). {@link CommandRights} does it for commands.
@@ -29,6 +30,13 @@ public final class Authorisation {
                 "the role %s may not do that".formatted(peer.role().word()))
             .attempted(what)
             .found("certificate of %s, role %s".formatted(peer.name(), peer.role().word()))
-            .next("allowed are " + allowed));
+            .next(
+                allowed.contains(Role.OPERATOR)
+                    ? "run the command on the first host of the group, or with an operator's key"
+                    : "only these roles may: "
+                        + allowed.stream()
+                            .map(Role::word)
+                            .sorted()
+                            .collect(Collectors.joining(", "))));
   }
 }

@@ -31,6 +31,9 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
   private static final Set<Role> ALL = EnumSet.complementOf(EnumSet.of(Role.CLIENT));
   private static final Set<Role> OPERATOR = EnumSet.of(Role.OPERATOR);
 
+  private static final Set<Command.ListOperations.Which> OPEN_LISTS =
+      EnumSet.of(Command.ListOperations.Which.RUNNING, Command.ListOperations.Which.LAST_PROOFS);
+
   /** Anybody with access to Temporal can control a worker, so it may not do all. */
   private static final Set<Role> RUNS = EnumSet.of(Role.OPERATOR, Role.WORKER);
 
@@ -63,6 +66,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.MayDestroy _ ->
           ALL;
 
+      // Without these, 'doctor' on a joined host would miss blocked runs and late verifications.
+      case Command.ListOperations list when OPEN_LISTS.contains(list.which()) -> ALL;
       // runs
       case Command.ForOperations _,
           Command.FindOwnPlace _,
@@ -143,7 +148,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
                 "the record names %s, %s and %s, not %s"
                     .formatted(
                         here.get().storages(),
-                        here.get().shipping(),
+                        here.get().shipping().map(Shipping::allProxies).orElse(List.of()),
                         here.get().copies(),
                         peer.name())));
   }

@@ -81,7 +81,7 @@ public record DestroyCheck(Servers servers) {
           "no data are destroyed until the catalog allows it: " + e.getMessage(), e);
     }
     if (!(reply instanceof Reply.Done))
-      throw new IOException("the catalog answered %s to %s".formatted(reply, ask));
+      throw new IOException("the catalog answered %s".formatted(reply.words()));
   }
 
   /**

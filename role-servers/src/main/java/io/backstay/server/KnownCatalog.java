@@ -22,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,6 +67,7 @@ final class KnownCatalog {
   private volatile Map<Signed, ProtectionRecord> checked = Map.of();
 
   private volatile boolean away;
+  private volatile Supplier<Optional<CatalogCopy>> fallback = Optional::empty;
 
   /** The catalog's state, if it does not continue the copy. */
   private volatile Optional<CatalogMark> other = Optional.empty();
@@ -291,7 +293,30 @@ final class KnownCatalog {
     }
   }
 
+  /** Sets where else to look for a copy when the catalog does not answer. */
+  void fallBackOn(Supplier<Optional<CatalogCopy>> copies) {
+    fallback = copies;
+  }
+
+  private void takeNewerCopy() {
+    Optional<CatalogCopy> copy =
+        fallback.get().filter(its -> known().map(its.records().mark()::continues).orElse(true));
+    if (copy.isEmpty()
+        || newest
+            .filter(own ->
+                own.mark().equals(copy.get().records().mark())
+                    && own.confirmed().isAfter(copy.get().confirmed()))
+            .isPresent()) return;
+    try {
+      keep(copy.get(), verified(copy.get()));
+      hashOfVolumes = Optional.empty();
+    } catch (IOException e) {
+      LOG.warn("another copy of the catalog is not used: {}", e.getMessage());
+    }
+  }
+
   private CatalogView lastKnown(String reason, Exception cause) throws UnreachableException {
+    if (!away) takeNewerCopy();
     CatalogView last =
         newest.orElseThrow(() ->
             new UnreachableException(

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * The servers of the group over any network, by the names and addresses that the catalog gives. If
@@ -86,6 +87,14 @@ public final class RemoteServers implements Servers, AutoCloseable {
   /** All servers in the newest copy of the catalog. */
   List<ServerRecord> knownServers() {
     return catalog.newest().map(CatalogView::servers).orElse(List.of());
+  }
+
+  /**
+   * Sets where to look for a newer copy when the catalog does not answer. A command's own copy is
+   * only as new as the last command, while servers refresh theirs all the time.
+   */
+  public void fallBackOn(Supplier<Optional<CatalogCopy>> copies) {
+    catalog.fallBackOn(copies);
   }
 
   /** Where the catalog was found last. */

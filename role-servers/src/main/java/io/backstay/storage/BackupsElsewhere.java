@@ -139,7 +139,7 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
     Reply reply = parts.servers().call(archive, new FindLastWrites(record.volume()));
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     if (!(reply instanceof LastWritten last))
-      throw new IOException("%s answered %s".formatted(archive, reply));
+      throw new IOException("%s answered %s".formatted(archive, reply.words()));
     int missing = 0;
     try (BlockDevice data = parts.devices().openReadOnly(record.device())) {
       ByteBuffer block = BufferPool.aligned(LastWritten.BLOCK_BYTES);

@@ -181,7 +181,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     Reply reply = parts.servers().call(work.archive(), list);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     if (!(reply instanceof Reply.Points found))
-      throw new IOException("%s answered %s".formatted(work.archive(), reply));
+      throw new IOException("%s answered %s".formatted(work.archive(), reply.words()));
     List<Point> points =
         found.points().stream()
             .filter(Point::clean)
@@ -245,7 +245,8 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     switch (channel.receive().message()) {
       case Message.Answer(Reply.Done _) -> {}
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
-      case Message other -> throw new IOException("%s answered %s".formatted(archive, other));
+      case Message other ->
+          throw new IOException("%s answered %s".formatted(archive, other.words()));
     }
   }
 

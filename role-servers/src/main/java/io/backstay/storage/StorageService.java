@@ -95,10 +95,13 @@ public final class StorageService implements RoleService {
   }
 
   /** The record with the device and the log of this storage (rule R8). */
-  private static ProtectionRecord own(RoleParts parts, Signed signed) throws RefusedException {
+  private ProtectionRecord own(RoleParts parts, Signed signed) throws RefusedException {
     ProtectionRecord record = parts.records().check(signed);
     String self = parts.config().name();
     if (record.storages().contains(self)) return record.at(self);
+    // The source of a plain volume has moved to another storage, and this one is told so.
+    if (record.kind() == VolumeKind.PLAIN && store.get(record.volume()).record().isPresent())
+      return record;
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.VERSION_CONFLICT, "the record is not for this volume on this storage")

@@ -17,6 +17,8 @@ import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Applies a newer record to a volume. It may contain more changes than one command asked for,
@@ -30,16 +32,32 @@ record UpdateSource<W extends Work.NewRecord>(
     LoggedVolumes logged,
     Function<ProtectionRecord, WorkResult> result)
     implements Task<StorageVolume, W> {
+  private static final Logger LOG = LoggerFactory.getLogger(UpdateSource.class);
+
   @Override
   public StorageVolume admit(StorageVolume before, Command.Start start, W work)
       throws RefusedException, IOException {
     ProtectionRecord known = before.record().orElseThrow();
     ProtectionRecord next = parts.records().check(work.record());
     known.requireNext(next);
+    if (isMovedAway(next)) return before;
     if (next.sizeBytes() != known.sizeBytes()) checkSize(before, known, next);
     logged.paths().requireFree(next);
     if (!next.device().equals(known.device())) logged.paths().requireSource(next);
     return before;
+  }
+
+  /** Another storage reads the source of this plain volume now. Its file here stays as it is. */
+  private boolean isMovedAway(ProtectionRecord next) {
+    return next.kind() == VolumeKind.PLAIN && !next.storage().equals(parts.config().name());
+  }
+
+  private void release(ProtectionRecord known) {
+    try {
+      logged.paths().end(known);
+    } catch (IOException e) {
+      LOG.warn("{}: its paths stay reserved until this server restarts", known.volume(), e);
+    }
   }
 
   /** Checks that the volume can have the new size. Changes nothing (rule L9). */
@@ -60,6 +78,8 @@ record UpdateSource<W extends Work.NewRecord>(
     ProtectionRecord next = parts.records().check(work.record());
     StorageVolume volume = store.get(operation.volume());
     ProtectionRecord known = volume.record().orElseThrow();
+    if (isMovedAway(next))
+      return new Conclusion<>(result.apply(next), StorageVolume::clear, () -> release(known));
     logged.paths().requirePermitted(next);
     logged.paths().take(next);
     // The record may have arrived earlier, together with the log, without a change of the size

@@ -97,7 +97,7 @@ final class WlogConversation {
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
-          throw new IOException("the opening of a log was answered with " + other);
+          throw new IOException("the opening of a log was answered with " + other.words());
     }
     time.fork("wlog answers", this::receive);
   }
@@ -269,7 +269,7 @@ final class WlogConversation {
         throw new ChannelClosedException(
             "%s: %s".formatted(refused.refusal().message(), refused.refusal().found()));
       }
-      case Message other -> throw new IOException("a proxy answered the log with " + other);
+      case Message other -> throw new IOException("a proxy answered the log with " + other.words());
     }
   }
 

@@ -86,7 +86,7 @@ public final class ImageReceiver {
           }
           case Message.Answer(Reply.Refused refused) ->
               throw new RefusedException(refused.refusal());
-          case Message other -> throw new IOException("an image transfer got " + other);
+          case Message other -> throw new IOException("an image transfer got " + other.words());
         }
         reached.accept(writer.position());
       }
@@ -111,14 +111,15 @@ public final class ImageReceiver {
     // Compared by subtraction, because the sum may overflow.
     if (zeroes.lengthBytes() > sizeBytes - zeroes.offset()) {
       throw new IOException(
-          "%s reaches beyond the end of the image at %d".formatted(zeroes, sizeBytes));
+          "the zeroes at %d reach beyond the end of the image at %d"
+              .formatted(zeroes.offset(), sizeBytes));
     }
     return new Range.Zeroes(zeroes.offset(), zeroes.lengthBytes());
   }
 
   private static Range.Kept kept(Message.ImageKept kept, long below) throws IOException {
     if (kept.offset() < 0 || kept.lengthBytes() > below - kept.offset())
-      throw new IOException("%s is not below %d".formatted(kept, below));
+      throw new IOException("the kept range at %d is not below %d".formatted(kept.offset(), below));
     return new Range.Kept(kept.offset(), kept.lengthBytes());
   }
 

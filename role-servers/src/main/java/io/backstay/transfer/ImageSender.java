@@ -166,7 +166,8 @@ public final class ImageSender {
       return switch (outcome.get()) {
         case Message.Committed committed -> committed;
         case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
-        case Message other -> throw new IOException("the receiver of an image answered " + other);
+        case Message other ->
+            throw new IOException("the receiver of an image answered " + other.words());
       };
     } catch (ExecutionException e) {
       if (e.getCause() instanceof IOException io) throw io;

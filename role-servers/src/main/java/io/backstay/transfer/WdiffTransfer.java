@@ -52,7 +52,8 @@ public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, Boolean
           verdict;
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
-          throw new IOException("%s was answered with %s".formatted(sidecar.diff(true), other));
+          throw new IOException(
+              "%s was answered with %s".formatted(sidecar.diff(true), other.words()));
     };
   }
 

@@ -137,7 +137,16 @@ public record LedgerEntry(
     return Cbor.hash(work.withoutGrant()).equals(Cbor.hash(other.withoutGrant()));
   }
 
-  OperationReport report(String volume, String server, String step, Optional<String> waiting) {
+  OperationReport report(String volume, String server) {
+    return report(volume, server, "", Optional.empty(), Optional.empty());
+  }
+
+  OperationReport report(
+      String volume,
+      String server,
+      String step,
+      Optional<String> waiting,
+      Optional<OperationReport.Obstacle> obstacle) {
     return new OperationReport(
         operation,
         work.kind(),
@@ -154,7 +163,8 @@ public record LedgerEntry(
         waiting,
         result,
         refusal,
-        asker);
+        asker,
+        obstacle);
   }
 
   /**

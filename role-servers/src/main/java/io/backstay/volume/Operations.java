@@ -137,7 +137,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
           Refusal.of(
                   RefusalCode.DIFFERENT_INPUT,
                   "this operation was started with different parameters")
-              .attempted("start " + start.operation() + " with " + start.work().withoutGrant())
+              .attempted("start " + start.operation() + " as " + start.work().kind().word())
               .found(entry.work().withoutGrant().toString()));
     }
     if (entry.state() == State.PARKED) {
@@ -211,14 +211,14 @@ public final class Operations<M extends VolumeMetadata<M>> {
     RunningOperation live = running.get(operation);
     if (live != null) {
       live.watched();
-      return live.current().report(volume, server, live.step(), live.waiting());
+      return live.report(server);
     }
     return store
         .get(volume)
         .ledger()
         .find(operation)
         .orElseThrow(() -> unknown(volume, operation))
-        .report(volume, server, "", Optional.empty());
+        .report(volume, server);
   }
 
   /**
@@ -284,10 +284,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     List<OperationReport> reports = new ArrayList<>();
     for (LedgerEntry entry : known.ledger().entries()) {
       RunningOperation live = running.get(entry.operation());
-      reports.add(
-          live == null
-              ? entry.report(known.volume(), server, "", Optional.empty())
-              : live.current().report(known.volume(), server, live.step(), live.waiting()));
+      reports.add(live == null ? entry.report(known.volume(), server) : live.report(server));
     }
     return reports;
   }
@@ -303,6 +300,12 @@ public final class Operations<M extends VolumeMetadata<M>> {
    */
   public void measure(MeterRegistry registry, Runnable more) {
     VolumeMeters.register(registry, this, more, time, stopped);
+  }
+
+  long countBlocked() {
+    return running.values().stream()
+        .filter(live -> live.report(server).obstacle().isPresent())
+        .count();
   }
 
   int countRunning() {

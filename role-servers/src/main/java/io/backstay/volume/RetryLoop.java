@@ -1,13 +1,16 @@
 package io.backstay.volume;
 
 import io.backstay.model.Grant;
+import io.backstay.model.OperationReport.Obstacle;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.model.Work;
 import io.backstay.seam.DamagedDataException;
 import io.backstay.seam.Delays;
+import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.Time;
 import io.backstay.server.CrashGuard;
 import io.backstay.server.DestroyCheck;
@@ -82,6 +85,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
             return;
           }
           LOG.warn("{}: {} {}", live.operation(), e.refusal().message(), e.refusal().found());
+          live.blockedBy(obstacle(live, e.refusal()));
           live.waitFor(reason(live, e.refusal()), delay);
         } catch (DamagedDataException e) {
           end(live, damaged(live, e));
@@ -95,6 +99,15 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
             return;
           }
           LOG.warn("{}: {}", live.operation(), e.toString(), e instanceof IOException ? null : e);
+          live.blockedBy(
+              e instanceof NoSpaceException
+                  ? Optional.of(
+                      new Obstacle(
+                          server,
+                          Refusal.of(RefusalCode.NO_SPACE, "a disk has no space left")
+                              .found(e.getMessage())
+                              .next("free some space; the run then continues by itself")))
+                  : Optional.empty());
           live.waitFor(String.valueOf(e.getMessage()), delay);
         }
         boolean moved = live.current().progress().bytesDone() > before;
@@ -127,6 +140,18 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
     } finally {
       live.crashes().pause();
     }
+  }
+
+  private Optional<Obstacle> obstacle(RunningOperation live, Refusal refusal) {
+    if (refusal.code() == RefusalCode.SOURCE_UNREADABLE)
+      return Optional.of(new Obstacle(server, refusal));
+    if (refusal.code() != RefusalCode.NO_SPACE) return Optional.empty();
+    return Optional.of(
+        switch (live.entry().work()) {
+          case Work.Backup backup -> new Obstacle(backup.archive(), refusal);
+          case Work.Replicate replicate -> new Obstacle(replicate.archive(), refusal);
+          default -> new Obstacle(server, refusal);
+        });
   }
 
   /** A run that waits for an operator shows the command that approves it (rule U2). */

@@ -1,5 +1,6 @@
 package io.backstay.volume;
 
+import io.backstay.model.OperationReport;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -43,6 +44,8 @@ public final class RunningOperation implements Transfer {
   private Instant lastProgress;
   private String step = "starting";
   private Optional<String> waiting = Optional.empty();
+  private Optional<OperationReport.Obstacle> obstacle = Optional.empty();
+  private long blockedAtBytes;
   private Instant waitingSince = Instant.EPOCH;
   private Optional<Stop> stop = Optional.empty();
   private boolean serverStops;
@@ -215,6 +218,18 @@ public final class RunningOperation implements Transfer {
       waiting = Optional.of("since %s: %s".formatted(since, cause));
     }
     wake.await(delay);
+  }
+
+  /** The obstacle is reported until the operation gets further, or fails in another way. */
+  synchronized void blockedBy(Optional<OperationReport.Obstacle> found) {
+    obstacle = found;
+    blockedAtBytes = current().progress().bytesDone();
+  }
+
+  synchronized OperationReport report(String server) {
+    LedgerEntry now = current();
+    if (now.progress().bytesDone() > blockedAtBytes) obstacle = Optional.empty();
+    return now.report(volume(), server, step(), waiting, obstacle);
   }
 
   synchronized void stopWaiting() {

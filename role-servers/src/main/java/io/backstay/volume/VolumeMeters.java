@@ -43,6 +43,9 @@ public final class VolumeMeters {
     Gauge.builder("backstay.operations.running", operations, Operations::countRunning)
         .description("running operations")
         .register(registry);
+    Gauge.builder("backstay.operations.blocked", operations, Operations::countBlocked)
+        .description("operations that cannot continue because a disk is full or unreadable")
+        .register(registry);
     FunctionCounter.builder("backstay.transfer", operations, Operations::bytesMoved)
         .description("data that this process sent or wrote for its operations")
         .baseUnit("bytes")

@@ -141,7 +141,7 @@ class ResizeTest {
           .isEqualTo(RefusalCode.VERSION_CONFLICT);
       ProtectionRecord other =
           new ProtectionRecord(
-              4, "vol0", VolumeKind.PLAIN, 2 * MIB, SOURCE, "s9", List.of("a0"), "a0");
+              4, "vol9", VolumeKind.PLAIN, 2 * MIB, SOURCE, "s0", List.of("a0"), "a0");
       assertThat(refusal(server, "r5/x", 5, other)).isEqualTo(RefusalCode.VERSION_CONFLICT);
     }
   }

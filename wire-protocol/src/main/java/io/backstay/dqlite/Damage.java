@@ -32,4 +32,9 @@ public record Damage(Kind kind, String file, String found) {
     Objects.requireNonNull(file, "file");
     Objects.requireNonNull(found, "found");
   }
+
+  @Override
+  public String toString() {
+    return file + ": " + found;
+  }
 }

@@ -134,4 +134,9 @@ public record Cut(
   public Instant shown(Instant steady) {
     return steady.plus(clockSet.orElse(Duration.ZERO));
   }
+
+  @Override
+  public String toString() {
+    return "gid %d (session %d, lsid %d)".formatted(gid, session, lsid);
+  }
 }

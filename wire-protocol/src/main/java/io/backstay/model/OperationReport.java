@@ -1,6 +1,7 @@
 package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
@@ -20,6 +21,7 @@ import java.util.Optional;
  * @param result present if DONE
  * @param refusal present if REFUSED
  * @param asker the run that started it last
+ * @param obstacle present while its retries cannot succeed without a person
  */
 public record OperationReport(
     String operation,
@@ -37,7 +39,52 @@ public record OperationReport(
     Optional<String> waiting,
     Optional<WorkResult> result,
     Optional<Refusal> refusal,
-    RequestingRun asker) {
+    RequestingRun asker,
+    @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Obstacle> obstacle) {
+
+  /**
+   * @param server that refuses: the receiving archive, or else the operation's own server
+   * @param refusal of the last attempt
+   */
+  public record Obstacle(String server, Refusal refusal) {}
+
+  /** Without an obstacle. */
+  public OperationReport(
+      String operation,
+      OperationKind kind,
+      String volume,
+      String server,
+      State state,
+      String step,
+      long bytesDone,
+      long bytesTotal,
+      long bytesSent,
+      long bytesResent,
+      Instant started,
+      Instant lastProgress,
+      Optional<String> waiting,
+      Optional<WorkResult> result,
+      Optional<Refusal> refusal,
+      RequestingRun asker) {
+    this(
+        operation,
+        kind,
+        volume,
+        server,
+        state,
+        step,
+        bytesDone,
+        bytesTotal,
+        bytesSent,
+        bytesResent,
+        started,
+        lastProgress,
+        waiting,
+        result,
+        refusal,
+        asker,
+        Optional.empty());
+  }
 
   /** The state of a ledger entry. Only RUNNING is transient. */
   public enum State {

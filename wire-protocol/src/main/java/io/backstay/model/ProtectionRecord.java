@@ -218,6 +218,13 @@ public record ProtectionRecord(
         replicas, standbys, born, history);
   }
 
+  /** The same record of a plain volume, whose source another storage reads. */
+  public ProtectionRecord readBy(String server) {
+    return new ProtectionRecord(
+        version, volume, kind, sizeBytes, device, server, archives, primary, log, shipping, source,
+        replicas, standbys, born, history);
+  }
+
   /** The next version of this record, with that archive as a replica. */
   public ProtectionRecord withReplica(String archive) {
     return withCopies(version + 1, without(archives, archive), with(replicas, archive), primary);
@@ -382,6 +389,7 @@ public record ProtectionRecord(
     return later.equals(
         expected
             .withSource(later.device, later.source)
+            .readBy(later.storage)
             .withCopies(later.version, later.archives, later.replicas, later.primary)
             .withHistory(later.history));
   }
@@ -393,8 +401,9 @@ public record ProtectionRecord(
     if (mayBecome(next)) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.VERSION_CONFLICT, "the record is not this volume's next one")
-            .attempted("use the record of %s: %s".formatted(volume, next))
-            .found(toString()));
+            .attempted("use version %d of the record of %s".formatted(next.version, volume))
+            .found("this server has version %d, which it does not continue".formatted(version))
+            .next("backstay doctor " + volume));
   }
 
   private ProtectionRecord of(

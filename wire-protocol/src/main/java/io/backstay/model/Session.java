@@ -30,4 +30,9 @@ public record Session(int number, SessionUuid uuid, Optional<Long> firstGid, lon
   public boolean isLocal() {
     return firstGid.isEmpty();
   }
+
+  @Override
+  public String toString() {
+    return "session %d (%s, from lsid %d)".formatted(number, uuid, firstLsid);
+  }
 }

@@ -176,4 +176,9 @@ public record DiffRecord(
     throw new MalformedDiffException(
         "compression %d, allowed are 0 to %d".formatted(index, COMPRESSIONS.length - 1));
   }
+
+  @Override
+  public String toString() {
+    return "the record of %d sectors at sector %d".formatted(sectors, offsetSectors);
+  }
 }

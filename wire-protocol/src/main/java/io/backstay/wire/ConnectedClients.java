@@ -35,7 +35,7 @@ public final class ConnectedClients {
       throws RefusedException, IOException, InterruptedException {
     Reply reply = servers.call(storage, new Command.ListVolumes(volume));
     if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes)))
-      throw new IOException("%s answered %s".formatted(storage, reply));
+      throw new IOException("%s answered %s".formatted(storage, reply.words()));
     for (Reply.VolumeFacts facts : volumes)
       if (facts.volume().equals(volume) && facts.log().isPresent())
         requireNone(volume, facts.log().get().clients());

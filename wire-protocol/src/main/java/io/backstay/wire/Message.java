@@ -459,4 +459,9 @@ public sealed interface Message {
 
   /** Like {@link WlogIdle}, after everything up to that cut was answered. */
   record WdiffIdle(int session, long gid, Instant at) implements Message {}
+
+  /** For the error about an unexpected message. */
+  default String words() {
+    return this instanceof Answer answer ? answer.reply().words() : getClass().getSimpleName();
+  }
 }

@@ -101,8 +101,11 @@ public sealed interface Reply {
    * @param trouble reason why the worker cannot work for Temporal
    * @param stuck runs that do not continue by themselves
    */
-  record WorkerFacts(Optional<String> trouble, List<StuckRun> stuck) implements Reply {
+  record WorkerFacts(Optional<String> trouble, List<StuckRun> stuck, Boolean isCutOff)
+      implements Reply {
+    /** {@code isCutOff} says that Temporal did not answer the worker just now; null means false. */
     public WorkerFacts {
+      isCutOff = Boolean.TRUE.equals(isCutOff);
       stuck = List.copyOf(stuck);
     }
   }
@@ -608,5 +611,12 @@ public sealed interface Reply {
     public static Fates from(long gid, Iterable<RemovalDecision> all) {
       return new Fates(RemovalSummary.of(all, gid));
     }
+  }
+
+  /** For the error about an unexpected reply. */
+  default String words() {
+    return this instanceof Refused refused
+        ? "a refusal: " + refused.refusal().message()
+        : getClass().getSimpleName();
   }
 }

@@ -110,4 +110,9 @@ public record LogRecord(
     out.putInt(at + 16, (int) sizeSectors).putInt(at + 20, lsidLocal);
     out.putLong(at + 24, packLsid + lsidLocal);
   }
+
+  @Override
+  public String toString() {
+    return "the record of %d sectors at sector %d".formatted(sizeSectors, offsetSectors);
+  }
 }

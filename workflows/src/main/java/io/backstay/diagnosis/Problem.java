@@ -93,6 +93,10 @@ public record Problem(
     RUN_STUCK(false),
     /** Somebody paused a run in Temporal. */
     RUN_PAUSED(false),
+    /** A server retries an operation, which cannot succeed until a person removes the cause. */
+    RUN_BLOCKED(true),
+    /** Since a takeover, backups read a restored copy, although the volume's own host is back. */
+    SOURCE_MOVED(true),
     /** All copies are in one place. */
     COPIES_TOGETHER(false),
     /** The disk is full: the server stores nothing new. */
@@ -251,7 +255,7 @@ public record Problem(
    */
   public boolean isOfServer() {
     return switch (kind) {
-      case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY, SERVER_CRASHING ->
+      case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY, SERVER_CRASHING, DISK_FULL ->
           on.volume().isPresent();
       default -> false;
     };
@@ -278,7 +282,8 @@ public record Problem(
    */
   public String line() {
     String found = String.join("; ", evidence);
-    if (remedy.needsApproval()) return "%s; see: backstay doctor".formatted(found);
+    if (remedy.needsApproval() || !remedy.loses().isEmpty() && remedy.command().isEmpty())
+      return "%s; see: backstay doctor".formatted(found);
     String command = remedy.command();
     return command.isEmpty() ? found : "%s; run: %s".formatted(found, command);
   }

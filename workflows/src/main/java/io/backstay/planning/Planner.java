@@ -66,6 +66,7 @@ import io.backstay.workflow.RunInput;
 import io.backstay.workflow.RunPayloads;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.SharedRetentions;
 import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
@@ -78,10 +79,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Implements {@link PlanActivities}: collects the facts and calls the decisions in {@code
@@ -177,6 +180,14 @@ public final class Planner implements PlanActivities {
 
   private List<String> selected(CatalogView view, ForEachVolume.Input input)
       throws RefusedException {
+    if (SharedRetentions.isOfOtherCopies(input.run(), input.with()))
+      return view.volumes().values().stream()
+          .filter(one -> Names.matching(input.volumes()).matcher(one.volume()).matches())
+          .filter(one ->
+              one.copiesBut(one.primary()).contains(String.valueOf(input.with().get("archive"))))
+          .map(ProtectionRecord::volume)
+          .sorted()
+          .toList();
     if (!RetentionSchedules.isAutomatic(input.run(), input.with()))
       return ForEachPlan.matching(view, input.volumes(), input.among(view.volumes()));
     String archive = input.with().get("archive").toString();
@@ -418,15 +429,33 @@ public final class Planner implements PlanActivities {
   @Override
   public SetVolumePlan setVolume(SetVolume.Input input) {
     ProtectionRecord record = calls.volume(input.volume());
+    if (input.device() != null)
+      return chosen(() -> setDevice(record, Place.parse("device", input.device())));
     String storage = record.storage();
     Optional<Reply.VolumeFacts> source =
         Optional.ofNullable(asked.facts(record.volume(), List.of(storage)).get(storage));
-    if (input.device() != null) {
-      Reply.DeviceFound found = asked.device(storage, input.device(), Optional.of(input.volume()));
-      return chosen(() -> SetVolumePlan.chooseDevice(head(), record, found, source));
-    }
     return chosen(
         () -> SetVolumePlan.choose(head(), calls.catalog(), record, input.wanted(), source));
+  }
+
+  private SetVolumePlan setDevice(ProtectionRecord record, Place place) throws RefusedException {
+    CatalogView view = calls.catalog();
+    String volume = record.volume();
+    String storage = SetVolumePlan.storageAt(view, record, place.node());
+    Map<String, Reply.VolumeFacts> facts = new TreeMap<>(asked.facts(volume, List.of(storage)));
+    if (record.kind() == VolumeKind.PLAIN
+        && (facts.isEmpty() || !storage.equals(record.storage()))) {
+      List<String> others =
+          Stream.concat(
+                  record.copies().stream(),
+                  view.servers(Role.STORAGE).stream().map(ServerRecord::name))
+              .toList();
+      asked
+          .answers(volume, others)
+          .forEach((server, its) -> its.ifPresent(known -> facts.put(server, known)));
+    }
+    Reply.DeviceFound found = asked.device(storage, place.path(), Optional.of(volume));
+    return SetVolumePlan.chooseDevice(head(), record, storage, found, facts);
   }
 
   private Optional<DeviceFacts> givenDevice(ProtectionRecord record) {

@@ -44,6 +44,9 @@ public record IdleSchedule(
   public static List<IdleSchedule> of(ScheduleRecord schedule, CatalogView view) {
     // It names no volumes, and has nothing to do for an archive without policies.
     if (RetentionSchedules.isAutomatic(schedule.run(), schedule.with())) return List.of();
+    // A part of a policy, which covers whatever copies that archive has.
+    if (schedule.run().equals("Retain")
+        && schedule.with().keySet().containsAll(Set.of("grant", "archive"))) return List.of();
     String named = schedule.run().equals("Replicate") ? "to" : "archive";
     String archive =
         Optional.ofNullable(schedule.with().get(named)).map(Object::toString).orElse("");

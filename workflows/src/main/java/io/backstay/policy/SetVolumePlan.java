@@ -5,13 +5,16 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
-import io.backstay.seam.SourceIdentity;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
@@ -21,12 +24,53 @@ import java.util.stream.Collectors;
  * @param record with the new settings
  * @param changes to the former record; empty if there are none
  * @param known whether the storage uses the record already
+ * @param told if the source moves to another host: the archives and the former storage; null for
+ *     none
+ * @param isNewThere whether the storage does not know the volume yet; null for false
  */
 public record SetVolumePlan(
-    Head head, ProtectionRecord record, List<VolumeSettings.Change> changes, boolean known)
+    Head head,
+    ProtectionRecord record,
+    List<VolumeSettings.Change> changes,
+    boolean known,
+    List<String> told,
+    Boolean isNewThere)
     implements Plan {
+
   public SetVolumePlan {
     changes = List.copyOf(changes);
+    told = told == null ? List.of() : List.copyOf(told);
+    isNewThere = Boolean.TRUE.equals(isNewThere);
+  }
+
+  /**
+   * The storage that reads a path on that host.
+   *
+   * @param node empty for the host of the volume's storage
+   * @throws RefusedException {@code unknown-server}, or {@code unsupported} for a logged volume on
+   *     another host
+   */
+  public static String storageAt(CatalogView view, ProtectionRecord record, Optional<String> node)
+      throws RefusedException {
+    if (node.isEmpty() || view.server(record.storage()).map(ServerRecord::node).equals(node))
+      return record.storage();
+    if (record.kind() == VolumeKind.LOGGED)
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.UNSUPPORTED,
+                  "a logged volume moves to another host through a standby")
+              .attempted("move %s to %s".formatted(record.volume(), node.get()))
+              .next("see: backstay volume standby add --help"));
+    return view.servers(Role.STORAGE).stream()
+        .filter(server -> server.node().equals(node.get()))
+        .map(ServerRecord::name)
+        .sorted()
+        .findFirst()
+        .orElseThrow(() ->
+            new RefusedException(
+                Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no storage on " + node.get())
+                    .attempted("move %s to %s".formatted(record.volume(), node.get()))
+                    .next("add one: backstay host invite %s --storages 1".formatted(node.get()))));
   }
 
   /**
@@ -50,30 +94,40 @@ public record SetVolumePlan(
     VolumeSettings after = before.with(wanted);
     ProtectionRecord next = after.equals(before) ? record : after.next(record);
     return new SetVolumePlan(
-        head, next, before.changesTo(after), source.get().recordVersion() == next.version());
+        head,
+        next,
+        before.changesTo(after),
+        source.get().recordVersion() == next.version(),
+        null,
+        null);
   }
 
   /**
    * The same volume, at another path or, if it is a plain one, on another device.
    *
+   * @param storage that reads the new path
    * @param found the file or device at the new path
+   * @param facts about the volume, by server; only of those that answer and know it
    * @throws RefusedException {@code not-found}, {@code other-source}, {@code source-shorter} or
    *     {@code wrong-state}
    */
   public static SetVolumePlan chooseDevice(
       Head head,
       ProtectionRecord record,
+      String storage,
       Reply.DeviceFound found,
-      Optional<Reply.VolumeFacts> source)
+      Map<String, Reply.VolumeFacts> facts)
       throws RefusedException {
     String path = found.facts().path();
     String attempted = "use %s for %s".formatted(path, record.volume());
-    if (source.isEmpty()) throw Plan.notAdded(record.storage(), attempted);
+    Optional<Reply.VolumeFacts> source = Optional.ofNullable(facts.get(storage));
+    if (source.isEmpty() && record.kind() == VolumeKind.LOGGED)
+      throw Plan.notAdded(storage, attempted);
     if (found.facts().kind() == DeviceFacts.Kind.ABSENT)
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "there is no such file or device")
               .attempted(attempted)
-              .found("nothing at %s of server %s".formatted(path, record.storage()))
+              .found("nothing at %s of server %s".formatted(path, storage))
               .next("give the path of the volume's file or block device"));
     if (found.facts().sizeBytes() < record.sizeBytes())
       throw new RefusedException(
@@ -97,17 +151,21 @@ public record SetVolumePlan(
               .attempted(attempted)
               .found("%s, expected %s".formatted(found.source(), record.source()))
               .next("attach the volume's own device at this path"));
-    boolean same = path.equals(record.device()) && found.source().equals(record.source());
-    ProtectionRecord next = same ? record : record.withSource(path, found.source());
+    boolean same =
+        storage.equals(record.storage())
+            && path.equals(record.device())
+            && found.source().equals(record.source());
+    ProtectionRecord next = same ? record : record.withSource(path, found.source()).readBy(storage);
     List<VolumeSettings.Change> changes =
-        same
-            ? List.of()
-            : List.of(
-                new VolumeSettings.Change(
-                    "device",
-                    words(record.device(), record.source()),
-                    words(path, found.source())));
-    return new SetVolumePlan(head, next, changes, source.get().recordVersion() == next.version());
+        same ? List.of() : List.of(new VolumeSettings.Change("device", words(record), words(next)));
+    Set<String> told = new TreeSet<>();
+    if (source.isEmpty() || !storage.equals(record.storage())) {
+      told.addAll(facts.keySet());
+      told.add(record.primary());
+      told.remove(storage);
+    }
+    boolean known = source.filter(its -> its.recordVersion() == next.version()).isPresent();
+    return new SetVolumePlan(head, next, changes, known, List.copyOf(told), source.isEmpty());
   }
 
   private static boolean isSameDevice(ProtectionRecord record, Reply.DeviceFound found) {
@@ -115,8 +173,8 @@ public record SetVolumePlan(
     return !device.isEmpty() && device.equals(found.source().device());
   }
 
-  private static String words(String path, SourceIdentity source) {
-    return "%s (%s)".formatted(path, source);
+  private static String words(ProtectionRecord record) {
+    return "%s at %s (%s)".formatted(record.device(), record.storage(), record.source());
   }
 
   @Override

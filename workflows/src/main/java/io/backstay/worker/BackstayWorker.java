@@ -11,7 +11,9 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.RunPayloads;
+import io.grpc.StatusRuntimeException;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.temporal.api.workflowservice.v1.GetSystemInfoRequest;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowClientOptions;
 import io.temporal.common.reporter.MicrometerClientStatsReporter;
@@ -61,6 +63,9 @@ public final class BackstayWorker implements AutoCloseable {
   private static final Duration SCHEDULES_EVERY = Duration.ofMinutes(1);
 
   private static final Duration DRAIN_WITHIN = Duration.ofSeconds(5);
+
+  /** Less than the time that {@code status} waits for a worker. */
+  private static final Duration PROBE_MAX = Duration.ofSeconds(3);
 
   private final WorkerSettings settings;
   private final Scope metrics;
@@ -239,6 +244,19 @@ public final class BackstayWorker implements AutoCloseable {
   /** The reason why the worker does not poll; empty after it has polled once. */
   public Optional<String> trouble() {
     return trouble;
+  }
+
+  /** Asks Temporal now. A long poll takes minutes to notice that its host has lost power. */
+  public boolean reachesTemporal() {
+    try {
+      temporal
+          .blockingStub()
+          .withDeadlineAfter(PROBE_MAX.toMillis(), TimeUnit.MILLISECONDS)
+          .getSystemInfo(GetSystemInfoRequest.getDefaultInstance());
+      return true;
+    } catch (StatusRuntimeException e) {
+      return false;
+    }
   }
 
   /** Runs that did not continue by themselves at the last check, a minute ago at most. */

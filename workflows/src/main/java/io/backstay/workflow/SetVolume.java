@@ -30,7 +30,7 @@ public interface SetVolume extends Run {
    * @param rateLimit of the log to the proxy; {@link #NONE} removes the limit
    * @param diffRateLimit of the diffs from a proxy to an archive, likewise
    * @param device path of the source of a plain volume, or the new path of a logged volume's data
-   *     device; not together with other fields
+   *     device, as [NODE:]/absolute/path; not together with other fields
    */
   record Input(
       String volume,
@@ -58,8 +58,7 @@ public interface SetVolume extends Run {
       if (device != null && log)
         throw new IllegalArgumentException(
             "device cannot be changed together with other settings: change those afterwards");
-      if (device != null && !device.startsWith("/"))
-        throw new IllegalArgumentException("device: give an absolute path, not '" + device + "'");
+      if (device != null) Place.parse("device", device);
       if (device == null && !log)
         throw new IllegalArgumentException(
             "nothing to change was given: give at least one of proxies, releaseOn, compression,"
@@ -129,6 +128,17 @@ public interface SetVolume extends Run {
 
     private void goOn(SetVolumePlan plan, long epoch) {
       Signed signed = steps.writeRecord(epoch, plan.record());
+      // The new storage comes last, because the next start takes its record as proof of completion.
+      for (String server : plan.told()) steps.tell(server, epoch, signed);
+      if (plan.isNewThere()) {
+        Order add =
+            steps.order(plan.server(), "add/" + plan.server(), epoch, new Work.AddVolume(signed));
+        steps.carryOut(
+            add,
+            "adding %s at %s".formatted(plan.volume(), plan.server()),
+            WorkResult.VolumeAdded.class);
+        return;
+      }
       Order order =
           steps.order(
               plan.server(), "set-volume/" + plan.server(), epoch, new Work.SetVolume(signed));

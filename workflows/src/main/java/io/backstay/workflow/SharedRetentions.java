@@ -8,6 +8,7 @@ import io.backstay.model.Signed;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import java.util.Collection;
+import java.util.Map;
 import java.util.Optional;
 
 /** Finds the retention policies in schedules that apply to many volumes. */
@@ -25,6 +26,16 @@ public final class SharedRetentions {
         .filter(one -> one.with().getOrDefault("archive", record.primary()).equals(archive))
         .map(one -> String.valueOf(one.with().get("grant")))
         .findFirst();
+  }
+
+  /**
+   * Whether a schedule applies a shared policy to the secondary copies at one archive. It leaves
+   * out volumes without such a copy, and has nothing to do if there is none.
+   */
+  public static boolean isOfOtherCopies(String run, Map<String, Object> with) {
+    return run.equals(Retain.class.getSimpleName())
+        && with.containsKey("grant")
+        && with.containsKey("archive");
   }
 
   /** The policy in {@link #grant}. */

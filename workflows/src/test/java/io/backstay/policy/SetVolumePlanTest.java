@@ -153,7 +153,11 @@ class SetVolumePlanTest {
             ? DeviceFacts.absent("/dev/y")
             : new DeviceFacts("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
     return SetVolumePlan.chooseDevice(
-        Plan.Head.now(true), record, new Reply.DeviceFound(facts, found, Optional.empty()), at(2));
+        Plan.Head.now(true),
+        record,
+        "s0",
+        new Reply.DeviceFound(facts, found, Optional.empty()),
+        Map.of("s0", at(2).orElseThrow()));
   }
 
   private static RefusalCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {
