@@ -218,6 +218,11 @@ public final class FileCommands {
           place,
           (point, files) -> {
             PointFiles.Found found = files.find(wanted, place.partition);
+            if (files.wasRepaired(found.partition()))
+              shell
+                  .output()
+                  .say(
+                      "warning: the file system is damaged and was read after a repair; check the copy");
             String name =
                 wanted.isEmpty() ? place.volume : wanted.substring(wanted.lastIndexOf('/') + 1);
             try (Extraction extraction =

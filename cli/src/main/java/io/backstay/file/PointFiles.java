@@ -12,9 +12,11 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** The file systems of a point that is served over NBD. */
@@ -27,6 +29,7 @@ final class PointFiles implements Closeable {
   private final ShownDisk shown;
   private final Path disk;
   private final List<Partition> partitions;
+  private final Set<Partition> repaired = new HashSet<>();
   private final Map<Partition, Path> parts = new HashMap<>();
   private final Map<Partition, FileSystemReader> readers = new HashMap<>();
 
@@ -187,6 +190,7 @@ final class PointFiles implements Closeable {
       if (!isExt(partition)) throw e;
       Path file = file(partition);
       stranger.run(file.getParent(), _ -> {}, "e2fsck", "-f", "-y", file.toString());
+      repaired.add(partition);
       return reader.list(path);
     }
   }
@@ -241,6 +245,11 @@ final class PointFiles implements Closeable {
   private void replayJournal(Path file) throws IOException, InterruptedException, RefusedException {
     tools.require("e2fsprogs", "e2fsck");
     stranger.run(file.getParent(), _ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
+  }
+
+  /** Whether the file system could only be read after a repair, which may have dropped files. */
+  boolean wasRepaired(Partition partition) {
+    return repaired.contains(partition);
   }
 
   UnprivilegedUser stranger() {

@@ -7,6 +7,7 @@ import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -47,7 +48,7 @@ final class Xfs implements FileSystemReader {
 
   /** "12 262273 regular 0x6e7d30e4 5 fstab (good)". */
   private static final Pattern ENTRY =
-      Pattern.compile("\\d+\\s+(\\d+)\\s+(\\w+)\\s+0x[0-9a-f]+\\s+\\d+ (.*) \\(\\w+\\)");
+      Pattern.compile("\\d+\\s+(\\d+)\\s+(\\w+)\\s+0x[0-9a-f]+\\s+(\\d+) (.*) \\(\\w+\\)");
 
   /** "data offset 0 startblock 32778 (1/10) count 1 flag 0". */
   private static final Pattern EXTENT =
@@ -164,11 +165,28 @@ final class Xfs implements FileSystemReader {
   }
 
   private List<Named> directory(long inode) throws IOException, InterruptedException {
+    return directory(inode, () -> {});
+  }
+
+  /**
+   * @param skipped runs for each entry that the output does not show exactly: one without a type,
+   *     or whose name has a line break or is not UTF-8
+   */
+  private List<Named> directory(long inode, Runnable skipped)
+      throws IOException, InterruptedException {
     List<Named> entries = new ArrayList<>();
     for (String line : ask(List.of("inode " + inode, "ls"))) {
       Matcher entry = ENTRY.matcher(line.strip());
-      if (!entry.matches()) continue;
-      String name = entry.group(3);
+      boolean isExact =
+          entry.matches()
+              && entry.group(4).getBytes(StandardCharsets.UTF_8).length
+                  == Integer.parseInt(entry.group(3))
+              && !entry.group(2).equals("unknown");
+      if (!isExact) {
+        if (line.matches("\\d+\\s+\\d+\\s.*")) skipped.run();
+        continue;
+      }
+      String name = entry.group(4);
       Optional<Kind> kind =
           switch (entry.group(2)) {
             case "regular" -> Optional.of(Kind.FILE);
@@ -293,14 +311,13 @@ final class Xfs implements FileSystemReader {
         return;
       }
       if (!Files.isDirectory(to)) Files.createDirectory(to);
-      List<Named> entries = directoryOf(named);
+      List<Named> entries =
+          Xfs.this.directory(
+              named.inode(),
+              () -> problems.put(to.toString(), "an entry whose name or type cannot be read"));
       List<Inode> inodes = inodes(entries);
       for (int i = 0; i < entries.size(); i++)
         entry(entries.get(i), inodes.get(i), to.resolve(entries.get(i).name()));
-    }
-
-    private List<Named> directoryOf(Named named) throws IOException, InterruptedException {
-      return Xfs.this.directory(named.inode());
     }
 
     void entry(Named named, Inode inode, Path to) throws IOException, InterruptedException {

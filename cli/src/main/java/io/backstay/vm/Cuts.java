@@ -7,9 +7,11 @@ import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
+import io.backstay.seam.UnusablePathException;
 import io.backstay.vm.Libvirt.Described;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -63,10 +65,25 @@ final class Cuts {
         throw new CannotFreezeException(
             "%s has no disk %s any more".formatted(machine.name(), disk.target()),
             "see: backstay vm list");
-      Cut cut = begin(described, together);
+      List<String> targets = new ArrayList<>();
+      for (String target : together)
+        if (target.equals(disk.target()) || isReadable(machine, target)) targets.add(target);
+      Cut cut = begin(described, targets);
       open.put(disk.uuid(), cut);
       time.fork("moment of " + machine.name(), () -> watch(disk.uuid(), cut));
       return opened(cut, disk);
+    }
+  }
+
+  /** A disk that cannot be opened fails its own backup, and must not hold up the other disks. */
+  private boolean isReadable(VirtualMachine machine, String target) throws IOException {
+    if (machine.isRunning() || machine.disk(target).isEmpty()) return true;
+    try {
+      StoppedDisks.passphrase(libvirt, machine, machine.disk(target).get());
+      libvirt.size(new VmDisk(machine.uuid(), target));
+      return true;
+    } catch (CannotFreezeException | UnusablePathException e) {
+      return false;
     }
   }
 

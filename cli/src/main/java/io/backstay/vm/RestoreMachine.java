@@ -12,11 +12,13 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
 import io.backstay.point.ArchivePoints;
 import io.backstay.terminal.LocalTime;
 import io.backstay.terminal.Quantity;
 import io.backstay.vm.Definition.NewDisk;
 import io.backstay.vm.VirtualMachine.Disk;
+import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command.CloseExport;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.OpenExport;
@@ -144,6 +146,7 @@ final class RestoreMachine extends ShellCommand {
       Collection<ProtectionRecord> all = servers.catalog().volumes().values();
       VolumeNames names = new VolumeNames(all);
       String uuid = uuid(libvirt, servers, names);
+      if (which.inPlace) requireOwnHost(group, names.definitions().get(uuid), servers.catalog());
       Map<String, Copies> copies = copies(servers, all, uuid);
       Moment moment = moment(copies);
       RestoredMachine machine =
@@ -172,6 +175,19 @@ final class RestoreMachine extends ShellCommand {
     }
   }
 
+  /** On another host, the machine would exist twice, with the same UUID and MAC addresses. */
+  private void requireOwnHost(GroupFile group, ProtectionRecord definition, CatalogView catalog)
+      throws RefusedException {
+    if (group.has(definition.storage())) return;
+    String host =
+        catalog.server(definition.storage()).map(ServerRecord::node).orElse("another host");
+    throw new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, "the virtual machine belongs to another host")
+            .attempted("restore %s in place on %s".formatted(name, group.node()))
+            .found("it is backed up on " + host)
+            .next("run the command on %s, or make a copy here with --as NAME".formatted(host)));
+  }
+
   private String text(Restored restored) {
     String next = starts ? "" : "%nnext: virsh start %s".formatted(restored.vm());
     if (!which.inPlace)
@@ -185,7 +201,7 @@ final class RestoreMachine extends ShellCommand {
             restored
                 .former()
                 .map(
-                    "%nits former disks are unchanged; to go back to them: virsh define %s"
+                    "%nthe disks that were replaced are unchanged; to go back to them: virsh define %s"
                         ::formatted)
                 .orElse(""));
   }
@@ -352,7 +368,7 @@ final class RestoreMachine extends ShellCommand {
               servers.call(
                   archive, new OpenExport(volume, points.get(time).gid(), name(machine), false)));
       if (!(reply instanceof Reply.Exports(List<ExportFacts> exports)) || exports.size() != 1)
-        throw new IOException("%s answered %s".formatted(archive, reply));
+        throw new IOException("%s answered %s".formatted(archive, reply.words()));
       return exports
           .getFirst()
           .nbdUri()

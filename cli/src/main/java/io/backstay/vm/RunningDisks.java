@@ -144,7 +144,7 @@ final class RunningDisks implements FrozenDisks {
     return disks;
   }
 
-  private static void requireSafe(Libvirt libvirt, VirtualMachine machine, List<String> targets)
+  static void requireSafe(Libvirt libvirt, VirtualMachine machine, List<String> targets)
       throws IOException {
     boolean hasIoThread =
         machine.disks().stream()

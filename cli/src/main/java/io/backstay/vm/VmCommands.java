@@ -284,6 +284,11 @@ public final class VmCommands {
     private List<String> examine(VirtualMachine machine) throws RefusedException, IOException {
       Libvirt libvirt = libvirt(shell);
       List<String> warnings = new ArrayList<>();
+      try {
+        if (machine.isRunning()) RunningDisks.requireSafe(libvirt, machine, wanted(machine));
+      } catch (CannotFreezeException e) {
+        throw unreadable(e, e.next());
+      }
       for (String target : wanted(machine)) {
         Disk disk = machine.disk(target).orElseThrow();
         if (disk.isEncrypted())

@@ -198,7 +198,7 @@ class PointFilesTest {
     String script =
         """
         mount -o loop "$1" "$2" && trap 'umount "$2"' EXIT && echo new >"$2/etc/fstab" && sync "$2/etc/fstab" &&
-        cp --sparse=always "$1" "$1.used" && fsfreeze -f "$2" && cp --sparse=always "$1" "$1.frozen" && fsfreeze -u "$2"
+        : >"$2/$(printf 'two\\nlines')" && cp --sparse=always "$1" "$1.used" && fsfreeze -f "$2" && cp --sparse=always "$1" "$1.frozen" && fsfreeze -u "$2"
         """;
     Path disk = xfs("mounted");
     Path mount = Files.createDirectory(directory.resolve("mount"));
@@ -213,6 +213,13 @@ class PointFilesTest {
     try (Served frozen = new Served(directory.resolve("mounted.frozen"))) {
       get(frozen.files, "etc/fstab", directory.resolve("from-frozen"));
       assertThat(directory.resolve("from-frozen/fstab")).hasContent("new\n");
+      assertThat(
+              frozen
+                  .files
+                  .reader(frozen.files.partitions().getFirst())
+                  .extract("", Files.createDirectory(directory.resolve("all"))))
+          .as("a name with a line break")
+          .isPresent();
     }
   }
 
