@@ -38,6 +38,11 @@ public final class Placement {
   private final Map<String, ProtectionRecord> volumes;
   private final Set<String> away;
 
+  /**
+   * The number of copies at each archive. Counted once, because a diagnosis asks for each volume.
+   */
+  private final Map<String, Integer> counts = new HashMap<>();
+
   private Placement(
       List<ServerRecord> archives,
       List<ServerRecord> storages,
@@ -47,6 +52,8 @@ public final class Placement {
     this.storages = storages;
     this.volumes = volumes;
     this.away = away;
+    for (ProtectionRecord record : volumes.values())
+      for (String archive : record.copies()) counts.merge(archive, 1, Integer::sum);
   }
 
   public static Placement of(CatalogView view) {
@@ -119,10 +126,9 @@ public final class Placement {
   }
 
   private Map<String, Integer> volumesAtEach(String except) {
-    Map<String, Integer> numbers = new HashMap<>();
-    for (ProtectionRecord record : volumes.values())
-      if (!record.volume().equals(except))
-        for (String archive : record.copies()) numbers.merge(archive, 1, Integer::sum);
+    Map<String, Integer> numbers = new HashMap<>(counts);
+    if (volumes.containsKey(except))
+      for (String archive : volumes.get(except).copies()) numbers.merge(archive, -1, Integer::sum);
     return numbers;
   }
 
