@@ -14,9 +14,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Finds the problems that stop running operations. An archive can have free space and still too
- * little for the next backup, so only the operation shows that it is full. That is one finding for
- * the group, however many volumes wait, and it is repeated for each of them.
+ * Turns blocked operations into findings. An archive can have free space and still too little for
+ * the next backup, so only the operation shows that it is full. The group gets one finding for that
+ * archive, however many volumes wait. Each waiting volume gets one too, for {@code check VOLUME}.
  *
  * @param blocked reports with an obstacle
  */

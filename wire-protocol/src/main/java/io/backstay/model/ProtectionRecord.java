@@ -376,7 +376,7 @@ public record ProtectionRecord(
 
   /**
    * Whether the other record is this one, or a later one of the same volume. It must have the same
-   * log device, unless other storages serve the volume.
+   * log device, unless other storages serve the volume. A plain volume may move to another storage.
    */
   public boolean mayBecome(ProtectionRecord later) {
     if (later.version <= version) return later.equals(this);
