@@ -79,7 +79,7 @@ final class Cuts {
   private boolean isReadable(VirtualMachine machine, String target) throws IOException {
     if (machine.isRunning() || machine.disk(target).isEmpty()) return true;
     try {
-      StoppedDisks.passphrase(libvirt, machine, machine.disk(target).get());
+      StoppedDisks.examine(libvirt, machine, machine.disk(target).get());
       libvirt.size(new VmDisk(machine.uuid(), target));
       return true;
     } catch (CannotFreezeException | UnusablePathException e) {

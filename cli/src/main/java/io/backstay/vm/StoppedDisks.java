@@ -8,6 +8,7 @@ import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
 import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Files;
@@ -82,7 +83,7 @@ final class StoppedDisks implements FrozenDisks {
     Map<String, ChangeStamp> before = new TreeMap<>();
     for (String target : targets) {
       Disk disk = machine.disk(target).orElseThrow();
-      passphrases.put(target, passphrase(libvirt, machine, disk));
+      passphrases.put(target, examine(libvirt, machine, disk));
       String source = disk.source().orElseThrow();
       before.put(source, files.changeStamp(source));
     }
@@ -108,16 +109,33 @@ final class StoppedDisks implements FrozenDisks {
   }
 
   /**
-   * The passphrase that qemu-nbd needs for a disk, in Base64; empty if it is not encrypted.
+   * Checks that qemu-nbd can read a disk, and returns its passphrase in Base64; empty if it is not
+   * encrypted.
    *
    * @throws CannotFreezeException if qemu-nbd could not read the bytes that the guest sees
    */
-  static String passphrase(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
+  static String examine(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
     if (disk.obstacle().isPresent())
       throw new CannotFreezeException(
           "%s of %s cannot be read while the VM is off: %s"
               .formatted(disk.target(), machine.name(), disk.obstacle().get()),
           "start it: virsh start " + machine.name());
+    try {
+      libvirt.run(
+          "qemu-img",
+          "info",
+          "--force-share",
+          "--backing-chain",
+          "-f",
+          disk.format(),
+          disk.source().orElseThrow());
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new CannotFreezeException(
+          "QEMU cannot open %s of %s: %s".formatted(disk.target(), machine.name(), e.getMessage()),
+          "repair the disk or its backing file; 'backstay vm restore' brings back an earlier state");
+    }
     return disk.secret().isPresent() ? libvirt.passphrase(machine, disk.secret().get()) : "";
   }
 

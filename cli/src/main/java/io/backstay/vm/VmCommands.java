@@ -296,7 +296,7 @@ public final class VmCommands {
               "%s is encrypted, but its backups and restored disks are not: they contain what the guest sees"
                   .formatted(target));
         try {
-          StoppedDisks.passphrase(libvirt, machine, disk);
+          StoppedDisks.examine(libvirt, machine, disk);
           libvirt.size(new VmDisk(machine.uuid(), target));
         } catch (CannotFreezeException e) {
           if (!machine.isRunning()) throw unreadable(e, e.next());

@@ -189,6 +189,28 @@ class UnusualMachinesTest {
     group.other("backup", "hash", "iso-vda");
   }
 
+  @Test
+  void aMissingBackingFileEndsTheBackupWithItsReason() throws Exception {
+    Path base = image("base", 11);
+    Path overlay = directory.resolve("overlay");
+    tools.run(
+        "qemu-img",
+        "create",
+        "-q",
+        "-f",
+        "qcow2",
+        "-F",
+        "raw",
+        "-b",
+        base.toString(),
+        overlay.toString());
+    define("chain", disk(overlay, "vda").replace("<source", "<driver type='qcow2'/><source"));
+    group.other("vm", "add", "chain");
+    Files.delete(base);
+
+    assertThat(group.refused("backup", "full", "chain-vda")).contains("cannot open vda of chain");
+  }
+
   private JsonNode restore(String... arguments) throws Exception {
     List<String> line = new ArrayList<>(List.of("vm", "restore", "--to", directory.toString()));
     line.addAll(List.of(arguments));
