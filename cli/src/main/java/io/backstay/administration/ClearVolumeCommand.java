@@ -124,6 +124,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
         return 0;
       }
       DryRunObstacles.requireNone(effect.obstacles);
+      connection.runs(group); // Refuses on a host without a key, before anything is announced.
       shell.output().say(effect.text());
       String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
       if (!yes) new Confirmation(shell).ask(volume, what);

@@ -63,17 +63,11 @@ public final class DrainCommand extends ShellCommand {
         shell.output().list(previews, () -> text(previews));
         return 0;
       }
-      boolean[] failed = new boolean[1];
-      int exit =
-          new RunStarter(shell, connection, group)
-              .run(
-                  input,
-                  RunStarter.Stay.of(detach),
-                  result -> {
-                    failed[0] = !result.path("failed").isEmpty();
-                    return text(result);
-                  });
-      return failed[0] ? Failure.EXIT_PARTIAL : exit;
+      RunStarter starter = new RunStarter(shell, connection, group);
+      if (detach) return starter.run(input, RunStarter.Stay.DETACH, DrainCommand::text);
+      ObjectNode result = starter.complete(input);
+      shell.output().object(result, () -> text(result));
+      return result.path("failed").isEmpty() ? 0 : Failure.EXIT_PARTIAL;
     }
   }
 

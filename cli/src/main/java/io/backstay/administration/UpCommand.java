@@ -231,9 +231,11 @@ public final class UpCommand extends ShellCommand {
     }
     if (role.filter(ServerDirectory::isOf).isEmpty())
       throw new RefusedException(
-          Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no such server with files of its own")
+          Refusal.of(
+                  RefusalCode.UNKNOWN_SERVER,
+                  "this host has no storage, proxy, archive or catalog of that name")
               .attempted("start %s without its files".formatted(lost))
-              .next("backstay status shows all servers"));
+              .next("run the command on the server's host; 'backstay server list' shows it"));
     new ServerDirectory(layout, lost)
         .replace()
         .ifPresent(aside ->

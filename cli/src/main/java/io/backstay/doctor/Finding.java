@@ -69,7 +69,7 @@ public record Finding(
                 new Otherwise(
                     one.volume(),
                     one.remedy().way().word(),
-                    text(one.remedy().command(directory)),
+                    text(one.remedy().command(directory)).or(one.remedy()::task),
                     text(one.remedy().loses())))
             .toList());
   }

@@ -1,8 +1,10 @@
 package io.backstay.point;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.command.GroupConnection;
 import io.backstay.command.RunStarter;
 import io.backstay.command.VolumeCommand;
+import io.backstay.group.GroupFile;
 import io.backstay.terminal.Failure;
 import io.backstay.terminal.ResultText;
 import io.backstay.workflow.VerifyRestore;
@@ -68,18 +70,15 @@ public final class VerifyCommand extends VolumeCommand {
       throw new IllegalArgumentException(
           "--source compares the volume as it is now: leave out --gid, --at, --label and"
               + " --max-gap");
-    boolean[] proven = {true};
     VerifySource.Input input = new VerifySource.Input(volume, archive, rateLimit);
-    int exit =
-        RunStarter.start(
-            shell,
-            input,
-            RunStarter.Stay.of(detach),
-            result -> {
-              proven[0] = result.path("proven").asBoolean(true);
-              return sourceText(result);
-            });
-    return proven[0] ? exit : Failure.EXIT_PARTIAL;
+    if (detach)
+      return RunStarter.start(shell, input, RunStarter.Stay.DETACH, VerifyCommand::sourceText);
+    GroupFile group = shell.group();
+    try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
+      ObjectNode result = new RunStarter(shell, connection, group).complete(input);
+      shell.output().object(result, () -> sourceText(result));
+      return result.path("proven").asBoolean() ? 0 : Failure.EXIT_PARTIAL;
+    }
   }
 
   public static String text(ObjectNode result) {

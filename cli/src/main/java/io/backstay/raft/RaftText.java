@@ -80,8 +80,9 @@ final class RaftText {
                   + "A copy of one more node can prove or fix that.")
               .formatted(counted);
       case SPLIT ->
-          ("The copies are of TWO CLUSTERS. Since entry %d, these are of a recovered cluster:%n  %s%n"
-                  + "These are old nodes that went on without it:%n  %s%n"
+          ("The copies are of TWO CLUSTERS: their logs differ from entry %d on.%n"
+                  + "One cluster (the recovered one, if there was a recovery):%n  %s%n"
+                  + "The other cluster:%n  %s%n"
                   + "Each may have changes that the others do not have. Leave out those that you do "
                   + "not want.")
               .formatted(

@@ -27,10 +27,12 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /** Finds problems of servers, Temporal, the supervisor and disks. */
@@ -255,6 +257,8 @@ final class ServerProblems {
 
   private static Problem together(String host, List<Problem> each) {
     Problem main = each.getFirst();
+    List<Problem.IfGone> otherwise =
+        each.stream().flatMap(one -> one.otherwise().stream()).distinct().toList();
     String names = each.stream().map(Problem::about).collect(Collectors.joining(", "));
     return new Problem(
         main.kind(),
@@ -264,7 +268,21 @@ final class ServerProblems {
             "no server of %s answers (%s): %s".formatted(host, names, main.evidence().getFirst())),
         main.remedy(),
         List.of(),
-        each.stream().flatMap(one -> one.otherwise().stream()).distinct().toList());
+        main.kind() == Kind.CATALOG_AWAY ? afterTakeover(otherwise) : otherwise);
+  }
+
+  /** Without the first host, no command for a single volume works. The takeover does them all. */
+  private static List<Problem.IfGone> afterTakeover(List<Problem.IfGone> perServer) {
+    Map<String, Set<String>> losses = new TreeMap<>();
+    for (Problem.IfGone one : perServer) {
+      Set<String> lost = losses.computeIfAbsent(one.volume(), _ -> new LinkedHashSet<>());
+      if (!one.remedy().loses().isEmpty()) lost.add(one.remedy().loses());
+    }
+    Remedy takeover = Remedy.byHand("take over, as described above");
+    return losses.entrySet().stream()
+        .map(one ->
+            new Problem.IfGone(one.getKey(), takeover.losing(String.join("; ", one.getValue()))))
+        .toList();
   }
 
   /**

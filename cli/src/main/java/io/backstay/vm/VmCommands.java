@@ -285,7 +285,7 @@ public final class VmCommands {
       Libvirt libvirt = libvirt(shell);
       List<String> warnings = new ArrayList<>();
       try {
-        if (machine.isRunning()) RunningDisks.requireSafe(libvirt, machine, wanted(machine));
+        RunningDisks.requireSafe(libvirt, machine, wanted(machine));
       } catch (CannotFreezeException e) {
         throw unreadable(e, e.next());
       }
@@ -297,15 +297,28 @@ public final class VmCommands {
                   .formatted(target));
         try {
           StoppedDisks.examine(libvirt, machine, disk);
-          libvirt.size(new VmDisk(machine.uuid(), target));
         } catch (CannotFreezeException e) {
           if (!machine.isRunning()) throw unreadable(e, e.next());
           warnings.add("backups will fail while the VM is off. " + e.getMessage());
         } catch (UnusablePathException e) {
           throw unreadable(e, "repair the disk, or name the other disks with --disk");
         }
+        requireUsable(libvirt, new VmDisk(machine.uuid(), target));
       }
       return warnings;
+    }
+
+    private void requireUsable(Libvirt libvirt, VmDisk disk) throws RefusedException, IOException {
+      try {
+        long size = libvirt.size(disk).orElse(0L);
+        if (size % 512 != 0)
+          throw unreadable(
+              new IOException(
+                  "%s has %d bytes, which is not a multiple of 512".formatted(disk.target(), size)),
+              "extend its file with 'truncate -s %512 FILE', or name the other disks with --disk");
+      } catch (UnusablePathException e) {
+        throw unreadable(e, "repair the disk, or name the other disks with --disk");
+      }
     }
 
     private RefusedException unreadable(IOException cause, String next) {

@@ -171,7 +171,8 @@ class HostMistakesTest {
     assertThat(doctor)
         .containsOnlyOnce("-away")
         .contains("no server of host h1 answers")
-        .doesNotContain("no other");
+        .containsOnlyOnce("vol: take over")
+        .doesNotContain("no other", "ssh h1 backstay restore");
     assertThat(run("h2", "backstay status").out()).doesNotContainPattern("(?m)^temporal .* UP ");
   }
 

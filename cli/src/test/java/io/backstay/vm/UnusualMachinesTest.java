@@ -80,6 +80,28 @@ class UnusualMachinesTest {
   }
 
   @Test
+  void anUnsupportedDiskIsRefusedBeforeAnyDiskIsAdded() throws Exception {
+    Path odd = Files.write(directory.resolve("odd-b"), new byte[1_000_001]);
+    define("odd", disk(image("odd-a", 21), "vda") + disk(odd, "vdb"));
+
+    assertThat(group.refused("vm", "add", "odd")).contains("vdb has 1000001 bytes");
+    assertThat(group.other("volume", "list").toString()).doesNotContain("odd-vda");
+  }
+
+  @Test
+  void aDetachedDiskIsLeftToTheOperator() throws Exception {
+    define("less", disk(image("less-a", 22), "vda") + disk(image("less-b", 23), "vdb"));
+    group.other("vm", "add", "less", "--schedule", "1d");
+    host.virsh("detach-disk", "less", "vdb", "--config");
+    group.refused("backup", "hash", "less-vdb");
+
+    assertThat(group.refused("doctor", "less-vdb"))
+        .contains("attach the disk to its virtual machine")
+        .doesNotContain("--in-place");
+    group.other("volume", "clear", "less-vdb", "--yes");
+  }
+
+  @Test
   void machinesWithSimilarNamesAreNeverConfused() throws Exception {
     Path first = image("dotted", 3);
     Path second = image("dashed", 4);

@@ -226,7 +226,7 @@ public final class Newest {
     throw new RefusedException(
         Refusal.of(RefusalCode.WRONG_STATE, "these nodes are of two clusters")
             .found(
-                "the cluster was recovered before: %s; old nodes went on without it: %s"
+                "one cluster (the recovered one, if there was a recovery): %s; the other one: %s"
                     .formatted(names(split.get().recovered()), names(split.get().old())))
             .next("leave out the nodes of the cluster that you do not want"));
   }

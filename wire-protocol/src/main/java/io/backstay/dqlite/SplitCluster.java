@@ -7,10 +7,11 @@ import java.util.Optional;
 
 /**
  * Two clusters instead of one: a cluster was recovered, and nodes with old directories continued
- * without it. That happens if two old nodes find each other. Each cluster may have changes that the
- * other one does not have, so a person must choose the right one.
+ * without it. That happens if two old nodes find each other. Or a copy comes from an unrelated
+ * cluster. Each cluster may have changes that the other one does not have, so a person must choose
+ * the right one.
  *
- * @param index of the entry with which the recovered cluster begins
+ * @param index of the first entry that differs; a recovered cluster begins with it
  * @param recovered copies that contain this entry
  * @param old copies with another entry at this index, which continued after it
  */
@@ -20,6 +21,39 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
 
   /** Empty if all copies are of one cluster. */
   static Optional<SplitCluster> of(List<NodeCopy> copies) {
+    return afterRecovery(copies).or(() -> unrelated(copies));
+  }
+
+  /**
+   * Within one cluster, index and term identify an entry. A cluster that was set up again has the
+   * same addresses and may have the same ids, but breaks this rule.
+   */
+  private static Optional<SplitCluster> unrelated(List<NodeCopy> copies) {
+    for (NodeCopy copy : copies)
+      for (EntryRun run : copy.runs())
+        for (RaftEntry entry : run.entries()) {
+          List<NodeCopy> others =
+              copies.stream()
+                  .filter(other ->
+                      !other.directory().equals(copy.directory()) && contradicts(other, entry))
+                  .toList();
+          if (!others.isEmpty())
+            return Optional.of(
+                new SplitCluster(
+                    entry.index(),
+                    copies.stream().filter(one -> !others.contains(one)).toList(),
+                    others));
+        }
+    return Optional.empty();
+  }
+
+  private static boolean contradicts(NodeCopy copy, RaftEntry entry) {
+    return at(copy, entry.index())
+        .filter(other -> other.term() == entry.term() && !other.isSameAs(entry))
+        .isPresent();
+  }
+
+  private static Optional<SplitCluster> afterRecovery(List<NodeCopy> copies) {
     return copies.stream()
         .flatMap(copy -> mark(copy).stream())
         .max(Comparator.comparingLong(mark -> mark.entry.term()))

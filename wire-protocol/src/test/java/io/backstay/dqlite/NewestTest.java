@@ -68,6 +68,22 @@ class NewestTest {
   }
 
   @Test
+  void aLongerLogOfAnUnrelatedClusterIsNeverChosen() throws IOException {
+    SegmentContent unrelated = new SegmentContent();
+    for (int index = 11; index <= 40; index++)
+      unrelated.add(1, RaftEntry.COMMAND, NodeFiles.data(index + 100, 1));
+    one.closed(1, 10, 1).write("%016d-%016d".formatted(11, 40), unrelated.bytes());
+    two.closed(1, 20, 1);
+    three.closed(1, 20, 1);
+
+    Newest newest = newest(one, two, three);
+
+    assertThat(newest.acknowledged()).isEqualTo(Acknowledged.SPLIT);
+    assertThat(newest.split().orElseThrow().index()).isEqualTo(11);
+    assertThatThrownBy(newest::requireOneCluster).hasMessageContaining("two clusters");
+  }
+
+  @Test
   void aMajorityOfVotersHasAllThatWasAcknowledged() throws IOException {
     one.closed(1, 20, 1);
     two.closed(1, 25, 1);

@@ -205,6 +205,10 @@ final class Remedies {
   /** Restores in place, if a storage can do that. */
   private Remedy restore(Way way, Copy from) {
     boolean isThere = evidence.answers(record().storage());
+    if (isThere && record().source().machine().isPresent())
+      return Remedy.byHand(
+          "attach the disk to its virtual machine again, or restore the machine: backstay vm restore --help. If the disk was removed on purpose, and you no longer need its restore points: backstay volume clear "
+              + volume());
     Step restore =
         isThere
             ? restoreInPlace(from)

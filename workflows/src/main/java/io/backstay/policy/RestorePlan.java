@@ -111,7 +111,9 @@ public record RestorePlan(
                 RefusalCode.UNKNOWN_SERVER,
                 "no server can write on node '%s' for archive %s".formatted(node, archive.name()))
             .found("no storage server on that node")
-            .next("restore to the archive's node " + archive.node()));
+            .next(
+                "restore to %s, the host of the archive; or choose an archive on %s with --archive"
+                    .formatted(archive.node(), node)));
   }
 
   @Override
