@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Assumptions;
@@ -18,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the commands of docs/recipes.md in a shell with its own /srv and /mnt. Copies of files
- * replace LVM.
+ * Runs the README's transcript and the commands of docs/recipes.md in a shell with its own /srv and
+ * /mnt. Copies of files replace LVM.
  */
 @Extra
 class RecipesTest {
@@ -28,7 +27,7 @@ class RecipesTest {
 
   private static final String BEFORE =
       """
-      set -ex
+      set -e
       mount --make-rprivate /
       mkdir -p srv/images srv/vg0 mnt
       mount --bind srv /srv
@@ -37,17 +36,32 @@ class RecipesTest {
       lvremove() { rm /srv/vg0/data-backup; }
       for file in /srv/images/db.img /srv/vg0/data; do
         truncate -s 64M $file
-        mkfs.ext4 -q $file
+        mkfs.ext4 -q $file >&2
       done
-      backstay up --while $PPID
+      backstay up --while $PPID >&2
+      set -x
+      """;
+
+  /** The step that the README only mentions in a comment. */
+  private static final String MOUNT =
+      """
+      mkdir /srv/vol1 /mnt/vol1
+      nbdfuse /srv/vol1/disk "$(backstay volume show vol1 -o json | jq -r .volume.nbdUri)" >&2 &
+      trap 'umount /mnt/vol1; umount -l /srv/vol1; backstay down --yes >&2' EXIT
+      until [ -e /srv/vol1/disk ]; do sleep 0.2; done
+      mkfs.ext4 -q /srv/vol1/disk
+      mount -o loop /srv/vol1/disk /mnt/vol1
+      sleep() { command sleep $((4 * $1)); } # on a busy host, a point can be seconds late\
       """;
 
   @TempDir private Path directory;
 
+  private static String page(String name) throws IOException {
+    return Files.readString(Path.of(System.getProperty("backstay.root", "..")).resolve(name));
+  }
+
   private static List<String> blocks() throws IOException {
-    Path root = Path.of(System.getProperty("backstay.root", ".."));
-    Matcher blocks = BLOCK.matcher(Files.readString(root.resolve("docs/recipes.md")));
-    return blocks.results().map(block -> block.group(2)).toList();
+    return BLOCK.matcher(page("docs/recipes.md")).results().map(block -> block.group(2)).toList();
   }
 
   /** The first backup of a volume is a full one. */
@@ -58,11 +72,53 @@ class RecipesTest {
   }
 
   @Test
-  void eachCanBeTypedAsItStandsThere() throws Exception {
-    LiveGroup.requireTemporal();
-    for (String tool : List.of("nbdfuse", "jq", "unshare", "losetup"))
+  void theReadmeTranscriptMatchesARealRun() throws Exception {
+    requireTools("7zz", "nbdkit");
+    List<String> transcript =
+        page("README.md").split("```console\n")[1].split("```")[0].lines().toList();
+    String script =
+        transcript.stream()
+            .filter(line -> line.startsWith("$ "))
+            .map(line -> line.startsWith("$ # Format") ? MOUNT : line.substring(2))
+            .collect(Collectors.joining("\n"));
+
+    assertThat(run(script).replace(directory.resolve("group").toString(), "/srv/backstay").lines())
+        .map(RecipesTest::withoutMeasurements)
+        .containsExactlyElementsOf(
+            transcript.stream()
+                .filter(line -> !line.startsWith("$ "))
+                .map(RecipesTest::withoutMeasurements)
+                .toList());
+  }
+
+  /** Numbers differ between runs, and so does the distance from the point to the requested time. */
+  private static String withoutMeasurements(String line) {
+    if (!line.contains("vol1") && !line.contains("gid")) return line;
+    return line.replaceAll(", [^,]* before [^,)]*(, nothing was written between)?", "")
+        .replaceAll("[-+]?\\d[\\d.]*( [KMG]?i?B)?", "N");
+  }
+
+  @Test
+  void everyRecipeRunsAsWritten() throws Exception {
+    List<String> blocks = blocks();
+    assertThat(blocks).hasSizeGreaterThan(5);
+    run(
+        blocks.stream()
+            .map(RecipesTest::withFirstBackup)
+            .collect(Collectors.joining())
+            .replace("/dev/vg0/", "/srv/vg0/"));
+  }
+
+  private static void requireTools(String... tools) throws Exception {
+    for (String tool : tools)
       Assumptions.assumeTrue(
           new ProcessBuilder("sh", "-c", "command -v " + tool).start().waitFor() == 0, tool);
+  }
+
+  /** Runs the script against a new group and returns its standard output. */
+  private String run(String script) throws Exception {
+    LiveGroup.requireTemporal();
+    requireTools("nbdfuse", "jq", "unshare", "losetup");
     Assumptions.assumeTrue(System.getProperty("user.name").equals("root"), "mounting needs root");
     Path programs = Files.createDirectory(directory.resolve("bin"));
     Path backstay = programs.resolve("backstay");
@@ -74,23 +130,18 @@ class RecipesTest {
                     .map(word -> "'" + word + "'")
                     .collect(Collectors.joining(" "))));
     Files.setPosixFilePermissions(backstay, PosixFilePermissions.fromString("rwxr-xr-x"));
-    List<String> blocks = blocks();
-    assertThat(blocks).hasSizeGreaterThan(5);
-    String script =
-        blocks.stream()
-            .map(RecipesTest::withFirstBackup)
-            .collect(Collectors.joining())
-            .replace("/dev/vg0/", "/srv/vg0/");
 
-    Path said = directory.resolve("said");
+    Path out = directory.resolve("out");
+    Path err = directory.resolve("err");
     ProcessBuilder shell =
         new ProcessBuilder("unshare", "--mount", "bash", "-c", BEFORE + script)
             .directory(directory.toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(said.toFile());
+            .redirectError(err.toFile())
+            .redirectOutput(out.toFile());
     shell.environment().put("BACKSTAY_DIR", directory.resolve("group").toString());
     shell.environment().merge("PATH", programs + ":", (path, first) -> first + path);
     int exit = shell.start().waitFor();
-    assertThat(exit).as(Files.readString(said)).isZero();
+    assertThat(exit).as(Files.readString(err)).isZero();
+    return Files.readString(out);
   }
 }
