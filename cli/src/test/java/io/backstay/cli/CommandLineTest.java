@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.command.ServerPath;
 import io.backstay.command.Shell;
 import io.backstay.seam.Time;
+import io.backstay.terminal.HelpPage;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -179,6 +180,15 @@ class CommandLineTest {
         .contains("--max-gap 1h --to n0:/dev/vg/lv0 --overwrite\n")
         .contains("  restore      Restore a volume, as it was at a point, to a file or block\n")
         .contains("               device.\n");
+  }
+
+  @Test
+  void helpListsEveryCommandUnderExactlyOneHeading() {
+    assertThat(HelpPage.SECTIONS.stream().flatMap(section -> section.commands().stream()))
+        .containsExactlyInAnyOrderElementsOf(Backstay.commands(shell()).getSubcommands().keySet());
+    assertThat(execute("--help")).isZero();
+    assertThat(out.toString(StandardCharsets.UTF_8))
+        .containsSubsequence("\nEveryday:\n  status ", "\nRestore:\n  restore ", "\nExpert tools:");
   }
 
   @ParameterizedTest
