@@ -8,6 +8,8 @@ run_package() {
   local version arch stage target lib temporal id
   type -P dpkg-deb >/dev/null || die 1 "dpkg-deb is missing, so no package can be made. Debian/Ubuntu: apt install dpkg"
   [[ -x $java_home/bin/jlink ]] || die 1 "$java_home has no jlink; set BACKSTAY_JAVA_HOME to a JDK"
+  [[ -d $java_home/jmods || $("$java_home/bin/jlink" --help) == *"run-time image enabled"* ]] ||
+    die 1 "the JDK $java_home cannot make the Java runtime of a package. Install Temurin 25 (https://adoptium.net/installation/linux/)"
   temporal=$("$root/deployment/temporal/install.sh")
   arch=$(dpkg --print-architecture)
   id=${app##*/}

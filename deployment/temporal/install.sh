@@ -65,7 +65,7 @@ go_build() (
     export GOMODCACHE=$scratch/modules GOPATH=$scratch/go GOFLAGS="$GOFLAGS -modcacherw"
   fi
   cd "$here"
-  "$go_command" build -ldflags "-s -w" -o "$scratch/bin/temporal" . >"$scratch/log" 2>&1 & # with descriptor 9: see adopt
+  "$go_command" build -gcflags all=-dwarf=false -ldflags "-s -w" -o "$scratch/bin/temporal" . >"$scratch/log" 2>&1 & # with descriptor 9: see adopt
   pid=$!
   trap 'kill "$pid" 2>/dev/null || true' EXIT
   while kill -0 "$pid" 2>/dev/null; do

@@ -74,6 +74,46 @@ class LauncherTest {
   }
 
   @Test
+  void theFirstDemoAnnouncesItsStepsAndBuildsTheTemporalServerToo() throws IOException {
+    executable(
+        tree.resolve("deployment/temporal/install.sh"),
+        "#!/bin/bash",
+        "[[ $1 != --installed ]] || exit 8",
+        "touch \"$HOME/temporal\"");
+    for (String tool : List.of("mke2fs", "debugfs", "e2fsck")) executable(path.resolve(tool), "");
+    Outcome first = launcher(jdk("jdk-25", "25")).run("demo");
+
+    assertThat(first.err())
+        .startsWith("backstay: this is the first run")
+        .containsSubsequence("build Backstay", "Temporal server", "run the demo", "built in")
+        .doesNotContain("download a JDK", "download Maven", ": wait: ");
+    assertThat(temp.resolve("temporal")).exists();
+    assertThat(first.out()).contains("backstay.jar demo");
+  }
+
+  @Test
+  void aDownloadWithTheWrongChecksumLeavesNothingBehind() throws IOException {
+    executable(
+        path.resolve("curl"),
+        "#!/bin/bash",
+        "until [[ $1 == -o ]]; do shift; done",
+        "echo forged > \"$2\"");
+    executable(
+        temp.resolve("download"),
+        "#!/bin/bash",
+        "say() { :; }; die() { echo \"$2\" >&2; exit \"$1\"; }",
+        "source \"$1\" && fetch_maven");
+    Outcome outcome =
+        new Script(temp.resolve("download"), path)
+            .with("tools", temp.resolve("tools"))
+            .run(ROOT.resolve("deployment/toolchain.sh").toString());
+
+    assertThat(outcome.code()).isEqualTo(1);
+    assertThat(outcome.err()).contains("has the SHA-256", "is pinned");
+    assertThat(temp.resolve("tools")).isEmptyDirectory();
+  }
+
+  @Test
   void theCommandLearnsItsLauncherAndItsJdk() throws IOException {
     Path jdk = jdk("jdk-25", "25.0.1");
     assertThat(launcher(jdk).run("status").out())
