@@ -1,5 +1,5 @@
 # "backstay bench WHAT": Backstay beside other programs that do the same work on the same disk. Sourced by the launcher.
-# docs/benchmarks.md has results. Compare ratios only: contenders run in turn, and the disk is shared.
+# docs/reference/benchmarks.md has results. Compare ratios only: contenders run in turn, and the disk is shared.
 
 bench_help() {
   cat <<'EOF'

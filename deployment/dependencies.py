@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/dependencies.md: what Backstay ships, with licences.
+"""Writes docs/reference/dependencies.md: what Backstay ships, with licences.
 
 Run it after a build (./backstay help) and after any change of a dependency; DependenciesTest says when. Licences of
 Java libraries come from their POMs in the local Maven repository, those of Go modules from the files in the module
@@ -88,13 +88,13 @@ def table(head, rows):
     return "\n".join(lines + [f"| {name} | {version} | {licence} |" for name, version, licence in rows])
 
 
-with open(f"{root}/docs/dependencies.md", "w") as out:
+with open(f"{root}/docs/reference/dependencies.md", "w") as out:
     out.write(
         f"""# Dependencies
 
-Software of others that Backstay ships, with versions and licences. `deployment/dependencies.py` writes this page, and `DependenciesTest` fails when it is out of date. The libraries are shipped as their makers publish them, so their notices are in the jar files, below `META-INF`.
+The third-party software that Backstay ships, with versions and licences. `deployment/dependencies.py` writes this page, and `DependenciesTest` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
 
-To look for known vulnerabilities, see [SECURITY.md](../SECURITY.md#known-vulnerabilities).
+To look for known vulnerabilities, see [SECURITY.md](../../SECURITY.md#known-vulnerabilities).
 
 ## Java libraries
 

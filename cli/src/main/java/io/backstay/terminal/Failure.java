@@ -14,7 +14,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The error of a command. Section "Errors" of docs/command-line.md describes the format.
+ * The error of a command. Section "Errors and exit codes" of docs/reference/command-line.md
+ * describes the format.
  *
  * @param code stable word for scripts
  * @param exit exit code of the process
@@ -115,7 +116,7 @@ public record Failure(
         "the file does not have this format",
         attempted,
         String.valueOf(malformed.getMessage()),
-        "docs/formats.md describes the formats");
+        "docs/reference/formats.md describes the formats");
   }
 
   /** Many IOExceptions of the JDK contain only a file name, so add the reason. */

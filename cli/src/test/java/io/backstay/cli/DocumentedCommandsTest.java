@@ -21,7 +21,8 @@ import picocli.CommandLine;
 
 /** Commands in README and documents must be valid command lines. */
 class DocumentedCommandsTest {
-  private static final Pattern COMMAND = Pattern.compile("(?:\\./)?backstay ([^#]*)(?:#.*)?");
+  private static final Pattern COMMAND =
+      Pattern.compile(" *(?:\\$ )?(?:\\./)?backstay ([^#]*)(?:#.*)?");
   private static final Pattern WORD = Pattern.compile("'[^']*'|\\S+");
 
   /** Signs of a synopsis, which is not a real command. */
@@ -33,17 +34,13 @@ class DocumentedCommandsTest {
 
   static Stream<String> commands() throws IOException {
     Path root = Path.of(System.getProperty("backstay.root", ".."));
-    List<String> lines = new ArrayList<>();
-    for (String document :
-        List.of(
-            "README.md",
-            "docs/first-steps.md",
-            "docs/guide.md",
-            "docs/command-line.md",
-            "docs/operations.md",
-            "docs/raft-recovery.md",
-            "docs/recipes.md",
-            "docs/workflows.md")) lines.addAll(commands(root.resolve(document)));
+    List<String> lines = new ArrayList<>(commands(root.resolve("README.md")));
+    for (String directory : List.of("docs", "docs/reference")) {
+      try (Stream<Path> files = Files.list(root.resolve(directory))) {
+        for (Path page : files.filter(file -> file.toString().endsWith(".md")).sorted().toList())
+          lines.addAll(commands(page));
+      }
+    }
     return lines.stream();
   }
 

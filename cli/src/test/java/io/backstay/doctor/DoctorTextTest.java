@@ -50,7 +50,8 @@ class DoctorTextTest {
   void eachFindingIsExplained() throws IOException {
     String page =
         Files.readString(
-            Path.of(System.getProperty("backstay.root", "..")).resolve("docs/operations.md"));
+            Path.of(System.getProperty("backstay.root", ".."))
+                .resolve("docs/reference/findings.md"));
     assertThat(Problem.Kind.values())
         .allMatch(kind -> page.contains("`%s`".formatted(kind.word())));
   }

@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/dependencies.md} lists what Backstay ships, with licences (rule U12). When this
- * fails, build Backstay and run {@code deployment/dependencies.py}.
+ * {@code docs/reference/dependencies.md} lists what Backstay ships, with licences (rule U12). When
+ * this fails, build Backstay and run {@code deployment/dependencies.py}.
  */
 class DependenciesTest {
   /** They are on the class path of tests only. */
@@ -31,7 +31,7 @@ class DependenciesTest {
   /** The rows of the tables: name to version and licence. */
   static Map<String, String[]> listed() throws IOException {
     Map<String, String[]> rows = new TreeMap<>();
-    for (String line : Files.readAllLines(House.root().resolve("docs/dependencies.md"))) {
+    for (String line : Files.readAllLines(House.root().resolve("docs/reference/dependencies.md"))) {
       String[] cells = line.split(" ?\\| ?");
       if (cells.length == 4 && !cells[2].equals("version") && !cells[1].startsWith("--"))
         rows.put(cells[1], new String[] {cells[2], cells[3]});

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -14,10 +15,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Links in documents must point to existing files. */
+/** Links in documents must point to existing files and headings. */
 class LinksTest {
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
-  private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]+)(?:#[^)]*)?\\)");
+  private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(?:#([^)]*))?\\)");
 
   @Test
   void everyLinkOfADocumentLeadsSomewhere() throws IOException {
@@ -26,8 +27,10 @@ class LinksTest {
       for (Matcher link = LINK.matcher(Files.readString(document)); link.find(); ) {
         String to = link.group(1);
         if (to.contains("://")) continue;
-        if (!Files.exists(document.resolveSibling(to))) {
-          dead.add(House.root().relativize(document) + " -> " + to);
+        Path target = to.isEmpty() ? document : document.resolveSibling(to);
+        String anchor = link.group(2);
+        if (!Files.exists(target) || (anchor != null && !anchors(target).contains(anchor))) {
+          dead.add(House.root().relativize(document) + " -> " + link.group());
         }
       }
     }
@@ -40,11 +43,19 @@ class LinksTest {
         House.sources("main").keySet().stream()
             .map(file -> Path.of(file).getFileName().toString().replace(".java", ""))
             .collect(Collectors.toSet());
-    String text = Files.readString(House.root().resolve("docs/main-paths.md"));
+    String text = Files.readString(House.root().resolve("docs/contributing/main-paths.md"));
     for (String line : text.lines().filter(one -> one.startsWith("Classes")).toList())
       assertThat(CODE.matcher(line).results().map(name -> name.group(1)))
           .as(line)
           .allMatch(name -> known.contains(name) || name.startsWith("io.backstay."));
+  }
+
+  private static List<String> anchors(Path document) throws IOException {
+    return Files.readAllLines(document).stream()
+        .filter(line -> line.matches("#+ .*"))
+        .map(
+            line -> line.replaceAll("^#+ |[^\\w -]", "").replace(' ', '-').toLowerCase(Locale.ROOT))
+        .toList();
   }
 
   private static List<Path> documents() throws IOException {

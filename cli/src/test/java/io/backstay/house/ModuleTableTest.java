@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** Checks the dependencies of modules against the table in docs/architecture.md. */
+/** Checks the dependencies of modules against the table in docs/contributing/architecture.md. */
 class ModuleTableTest {
   private static final Map<String, List<String>> OWN =
       Map.of(

@@ -17,12 +17,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/rules.md} lists the code and the tests of each rule. The column of tests is generated
- * from the rules that tests cite. If it is outdated, run this test with {@code
+ * {@code docs/contributing/rules.md} lists the code and the tests of each rule. The column of tests
+ * is generated from the rules that tests cite. If it is outdated, run this test with {@code
  * -Dbackstay.write=true}.
  */
 class RulesTest {
-  private static final Path DOCUMENT = House.root().resolve("docs/rules.md");
+  private static final Path DOCUMENT = House.root().resolve("docs/contributing/rules.md");
 
   /** Groups: everything before the column of tests, the rule, the code. */
   private static final Pattern ROW =

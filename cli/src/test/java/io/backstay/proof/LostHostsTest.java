@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A group on four hosts, installed from the package, and an operator on a fifth one. Each host
  * loses its power, the network between each two is cut, hosts are upgraded, and two hosts are lost
  * with their disks. Clients write all the time, and all acknowledged data are compared. Prints the
- * times for the table of docs/operations.md.
+ * times for the table of docs/recovery.md.
  */
 @Slow
 @EnabledIfSystemProperty(named = "backstay.long", matches = "true")

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the README's transcript and the commands of docs/recipes.md in a shell with its own /srv and
- * /mnt. Copies of files replace LVM.
+ * Runs the README's transcript and the manual's sh blocks in a shell with its own /srv and /mnt.
+ * Copies of files replace LVM.
  */
 @Extra
 class RecipesTest {
@@ -61,7 +61,8 @@ class RecipesTest {
   }
 
   private static List<String> blocks() throws IOException {
-    return BLOCK.matcher(page("docs/recipes.md")).results().map(block -> block.group(2)).toList();
+    String pages = page("docs/backing-up.md") + page("docs/installation.md");
+    return BLOCK.matcher(pages).results().map(block -> block.group(2)).toList();
   }
 
   /** The first backup of a volume is a full one. */

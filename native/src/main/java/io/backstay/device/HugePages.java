@@ -11,7 +11,7 @@ import java.nio.ByteOrder;
  * Buffers in huge pages, for faster direct IO. A disk gets a list of the physically contiguous
  * pieces of a buffer. With pages of 4 KiB, a write of 1 MiB has 256 pieces, which a virtual disk
  * processes one by one. With pages of 2 MiB, it has one. (On the virtual machine of
- * docs/benchmarks.md, the same write reaches 580 and 1400 MiB/s.)
+ * docs/reference/benchmarks.md, the same write reaches 580 and 1400 MiB/s.)
  *
  * <p>Most machines give huge pages only on request, and the JDK requests them only for its heap. If
  * there are none, small pages are used. The memory is unmapped when none of its buffers is

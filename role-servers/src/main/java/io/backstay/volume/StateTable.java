@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
  * A role's state machine as a table: the operations that may begin in each steady state, and the
  * states after their success. While an operation runs, the state is derived from the ledger. If it
  * is refused, cancelled or parked, the state does not change (mission row A15). {@code
- * docs/state-machines.md} is generated from these tables.
+ * docs/contributing/state-machines.md} is generated from these tables.
  *
  * @param role title in the document, such as "storage, plain volume"
  */

@@ -5,7 +5,7 @@ public final class Violation extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   /**
-   * @param invariant "3", as in docs/simulators.md, or a rule
+   * @param invariant "3", as in docs/contributing/simulators.md, or a rule
    */
   public Violation(String invariant, String message) {
     super("invariant " + invariant + ": " + message);

@@ -19,12 +19,13 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/state-machines.md} is generated from the tables in the code. To update it, run this
- * test with {@code -Dbackstay.write=true}.
+ * {@code docs/contributing/state-machines.md} is generated from the tables in the code. To update
+ * it, run this test with {@code -Dbackstay.write=true}.
  */
 class StateMachinesDocumentTest {
   private static final Path DOCUMENT =
-      Path.of(System.getProperty("backstay.root", "..")).resolve("docs/state-machines.md");
+      Path.of(System.getProperty("backstay.root", ".."))
+          .resolve("docs/contributing/state-machines.md");
 
   @Test
   void theDocumentIsWhatTheTablesSay() throws IOException {
@@ -41,9 +42,9 @@ class StateMachinesDocumentTest {
 
             `StateMachinesDocumentTest` generates this page from the code (`StateTable`, `Exclusion`). Do not edit it by hand.
 
-            Each server has a state for each volume. An operation is possible only in the states that are listed here;
+            Each server keeps a state for each volume. An operation is allowed only in the states listed here;
             otherwise it is refused, and the error names the state. The state changes when the operation succeeds. If it
-            is refused, cancelled or interrupted, the old state stays.
+            is refused, cancelled or interrupted, the state is unchanged.
 
             | state | meaning |
             |---|---|
@@ -52,7 +53,7 @@ class StateMachinesDocumentTest {
             | SYNC_READY | storage: the logged volume is served, but its log is not sent to an archive. Archive: there is no backup yet |
             | TARGET | storage: the logged volume is served, and its log is sent to an archive |
             | STOPPED, TARGET_STOPPED | storage: like SYNC_READY and TARGET, but the volume is not served until it is started |
-            | STARTED | proxy: it passes on data of the volume |
+            | STARTED | proxy: it forwards the volume's data |
             | ARCHIVED | archive: a backup is complete |
             """);
     for (StateTable<?> table :

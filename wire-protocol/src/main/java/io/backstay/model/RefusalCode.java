@@ -8,7 +8,8 @@ import java.util.Locale;
 
 /**
  * The reasons for a refusal. Each has a stable word for scripts and workflows (rule K4), tells the
- * caller whether to retry, and has an exit code of the command line (docs/command-line.md).
+ * caller whether to retry, and has an exit code of the command line
+ * (docs/reference/command-line.md).
  */
 public enum RefusalCode {
   ALREADY_RUNNING(Advice.REFUSE, 7),

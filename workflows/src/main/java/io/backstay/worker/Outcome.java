@@ -15,7 +15,7 @@ public sealed interface Outcome {
    */
   RunKey run();
 
-  /** Exit code of the command line, see docs/command-line.md. */
+  /** Exit code of the command line, see docs/reference/command-line.md. */
   int exitCode();
 
   /**

@@ -239,7 +239,7 @@ public final class RunPayloads {
       return RefusalFailure.of(
           unreadable instanceof UnreadableInput
               ? Refusal.of(RefusalCode.BAD_INPUT, unreadable.getMessage())
-                  .next("docs/workflows.md has the input of each workflow")
+                  .next("docs/reference/workflows.md has the input of each workflow")
               : Refusal.of(RefusalCode.BAD_INPUT, "Temporal has a value that Backstay cannot read")
                   .found(reason(unreadable.getCause() == null ? unreadable : unreadable.getCause()))
                   .next(

@@ -64,7 +64,8 @@ class LastingNamesTest {
   /** {@code -Dbackstay.write=true} adds the rows of new workflows, with all their fields. */
   @Test
   void theDocumentListsEachWorkflowWithItsFields() throws IOException {
-    Path document = Path.of(System.getProperty("backstay.root", "..")).resolve("docs/workflows.md");
+    Path document =
+        Path.of(System.getProperty("backstay.root", "..")).resolve("docs/reference/workflows.md");
     for (RunType type : RunType.ALL) {
       String takes = fields(type.input()).collect(Collectors.joining(" "));
       String returns = fields(method(type).getReturnType()).collect(Collectors.joining(" "));
