@@ -23,6 +23,8 @@
     <module>role-servers</module>
     <module>activities</module>
     <module>workflows</module>
+    <module>client</module>
+    <module>host</module>
     <module>cli</module>
   </modules>
 
@@ -77,7 +79,9 @@
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.0</archunit.version>
+    <jsonschema.version>4.38.0</jsonschema.version>
     <errorprone.version>2.50.0</errorprone.version>
+    <recordbuilder.version>52</recordbuilder.version>
   </properties>
 
   <dependencyManagement>
@@ -130,8 +134,24 @@
       </dependency>
       <dependency>
         <groupId>io.backstay</groupId>
+        <artifactId>backstay-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-host</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
         <artifactId>backstay-cli</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <!-- JUnit names an older version than Micrometer. -->
+        <groupId>org.jspecify</groupId>
+        <artifactId>jspecify</artifactId>
+        <version>1.0.1</version>
       </dependency>
 
       <!-- gRPC and protobuf stand before Temporal's own choice: the newer protobuf no longer uses sun.misc.Unsafe. -->
@@ -202,6 +222,11 @@
         <version>${errorprone.version}</version>
       </dependency>
       <dependency>
+        <groupId>io.soabase.record-builder</groupId>
+        <artifactId>record-builder-core</artifactId>
+        <version>${recordbuilder.version}</version>
+      </dependency>
+      <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
         <version>${slf4j.version}</version>
@@ -270,6 +295,16 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
         <version>${archunit.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.victools</groupId>
+        <artifactId>jsonschema-generator</artifactId>
+        <version>${jsonschema.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.victools</groupId>
+        <artifactId>jsonschema-module-jackson</artifactId>
+        <version>${jsonschema.version}</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

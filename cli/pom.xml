@@ -37,6 +37,14 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
+      <artifactId>backstay-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-host</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
       <artifactId>backstay-workflows</artifactId>
     </dependency>
     <dependency>
@@ -81,6 +89,10 @@
       <artifactId>logback-classic</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.backstay</groupId>
       <artifactId>backstay-wire-protocol</artifactId>
       <type>test-jar</type>
@@ -106,6 +118,16 @@
     <dependency>
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.github.victools</groupId>
+      <artifactId>jsonschema-generator</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.github.victools</groupId>
+      <artifactId>jsonschema-module-jackson</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -40,6 +40,10 @@
     </dependency>
     <!-- Tests make certificates for their Temporal server. -->
     <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.backstay</groupId>
       <artifactId>backstay-role-servers</artifactId>
       <scope>test</scope>

@@ -10,27 +10,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ends operations of runs that were terminated in Temporal. If the run had reserved its volume, the
- * epoch of the next run ends them (rule K2). A restore or a verification reserves nothing: without
- * this class, it would block its target and hold its point for 30 minutes, until the server parks
- * it.
+ * Stops the operations of runs that were terminated in Temporal. If such a run had reserved its
+ * volume, the next run's higher epoch stops its operations (rule K2). Restores and verifications
+ * make no reservation. Without this class, an abandoned restore or verification would block its
+ * target and hold its point until the server parks it after 30 minutes.
  */
 record Abandoned(Holders holders) {
   private static final Logger LOG = LoggerFactory.getLogger(Abandoned.class);
 
-  /** Sends a command to the server of the order. */
+  /** Sends a command to the server named in the order. */
   interface Question {
     Reply ask(Command command) throws InterruptedException;
   }
 
-  /** Called before an operation begins that an abandoned one could block. */
+  /** Called before starting an operation, to stop any abandoned operation that would block it. */
   void endBefore(Order order, Question question) throws InterruptedException {
     if (order.epoch() > 0 && !order.work().destroys()) return;
     Reply reply = question.ask(new Command.ListOperations(Optional.of(order.volume())));
-    if (!(reply instanceof Reply.Operations its)) return;
-    for (OperationReport one : its.reports()) {
+    if (!(reply instanceof Reply.Operations operations)) return;
+    for (OperationReport one : operations.reports()) {
       if (!isAbandoned(one, Command.Start.runOf(order.operation()))) continue;
-      LOG.info("{} is over: ending its {}", one.asker().workflowId(), one.kind().word());
+      LOG.info(
+          "{} has ended: stopping its {} operation", one.asker().workflowId(), one.kind().word());
       question.ask(new Command.Cancel(one.operation(), one.volume()));
       question.ask(new Command.ReleaseHold(one.operation(), one.volume()));
     }

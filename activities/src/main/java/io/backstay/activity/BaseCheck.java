@@ -9,14 +9,11 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * Checks if new points of a volume need stored data that are known to be damaged. Then a backup or
- * a replication fails, even if all of its data arrived (rule P19).
+ * Checks whether new points of a volume depend on stored data that is known to be damaged. If so, a
+ * backup or replication fails even though all of its data arrived (rule P19).
  */
 record BaseCheck(ServerCalls calls, String volume) {
-  /**
-   * Fails if the archive that received the data of this work has damaged data that the new point
-   * needs.
-   */
+  /** Fails if the new point depends on damaged data at the destination archive. */
   void require(Work work) {
     Optional<String> archive =
         switch (work) {
@@ -36,13 +33,13 @@ record BaseCheck(ServerCalls calls, String volume) {
   }
 
   /**
-   * Like {@link #damage}, but only if the archive answers and is not receiving an image that would
-   * replace the damaged data.
+   * Like {@link #damage}, but empty if the archive does not respond, or is receiving an image that
+   * will replace the damaged data.
    */
   Optional<Refusal> lastingDamage(String archive) {
     try {
       return facts(archive)
-          .filter(its -> its.chain().filter(Reply.ChainFacts::imageComing).isEmpty())
+          .filter(facts -> facts.chain().filter(Reply.ChainFacts::imageComing).isEmpty())
           .flatMap(Reply.ArchiveFacts::damage)
           .map(this::refusal);
     } catch (ApplicationFailure e) {
@@ -59,8 +56,8 @@ record BaseCheck(ServerCalls calls, String volume) {
 
   private Refusal refusal(String damage) {
     return Refusal.of(
-            RefusalCode.CORRUPT, "the new point of %s needs damaged data".formatted(volume))
-        .attempted("make a point of %s that can be restored".formatted(volume))
+            RefusalCode.CORRUPT, "the new point of %s depends on damaged data".formatted(volume))
+        .attempted("create a restorable point of %s".formatted(volume))
         .found(damage)
         .next("backstay recover run " + volume);
   }

@@ -5,13 +5,13 @@ import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 import java.util.Objects;
 
-/** Compares the storages of a volume. */
+/** Compares a volume's data on its two storage servers. */
 @ActivityInterface
 public interface ComparisonActivities {
   /**
    * Two storages that serve the same volume.
    *
-   * @param target name of the storage whose log goes to the archives
+   * @param target the storage that sends its log to the archives
    */
   record Twins(String volume, String target, String standby, long sizeBytes) {
     public Twins {
@@ -22,15 +22,13 @@ public interface ComparisonActivities {
   }
 
   /**
-   * @param ranges number of ranges of 1 MiB that differ, although nobody wrote to them meanwhile
-   * @param firstOffset offset of the first one; 0 if there is none
+   * @param ranges number of 1 MiB ranges that differ although they were not written during the
+   *     comparison
+   * @param firstOffset offset of the first such range; 0 if there is none
    */
   record Compared(int ranges, long firstOffset) {}
 
-  /**
-   * Compares both storages while clients write to them. Ranges that are being written are left out
-   * (rule R8).
-   */
+  /** Compares both storages while clients write, skipping ranges being written (rule R8). */
   @ActivityMethod(name = "CompareStorages")
   Compared compare(Twins twins);
 }

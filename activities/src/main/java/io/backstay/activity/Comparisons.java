@@ -12,24 +12,22 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Implements {@link ComparisonActivities}. Each storage hashes its data, and notes which ranges are
- * written. A write reaches one storage a moment before the other, so ranges that differ are
+ * Implements {@link ComparisonActivities}. Each storage hashes its data and tracks which ranges are
+ * written. A write reaches one storage slightly before the other, so ranges that differ are
  * compared again after a pause.
  */
 public final class Comparisons implements ComparisonActivities {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
 
-  /** Longer than a write needs to reach both storages. */
+  /** Delay before ranges that differ are compared again (rule R8). */
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
   private static final int LOOKS = 3;
 
-  /** Number of ranges per request, so that even a slow disk answers between two heartbeats. */
+  /** Ranges per request; few enough that even a slow disk responds between two heartbeats. */
   private static final int RANGES = 16;
 
-  /**
-   * With more different ranges, a second comparison is useless: so many writes are not in progress.
-   */
+  /** With more differences than this, writes in flight cannot be the cause: skip the recheck. */
   private static final int SUSPECTS_MAX = 10_000;
 
   private final ServerCalls calls;
@@ -41,9 +39,9 @@ public final class Comparisons implements ComparisonActivities {
   }
 
   /**
-   * The progress of an attempt; the next one continues there.
+   * The progress of an attempt, from which the next attempt resumes.
    *
-   * @param suspects offsets of ranges that have to be compared again
+   * @param suspects offsets of ranges that must be compared again
    */
   record Done(long offset, List<Long> suspects) {}
 
@@ -64,7 +62,7 @@ public final class Comparisons implements ComparisonActivities {
       }
       return new Compared(suspects.size(), suspects.isEmpty() ? 0 : suspects.getFirst());
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(e, "the comparison of %s continues".formatted(twins.volume()));
+      throw TemporalOutage.or(e, "the comparison of %s will resume".formatted(twins.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -88,8 +86,8 @@ public final class Comparisons implements ComparisonActivities {
   }
 
   /**
-   * Finds the ranges that differ although nobody has written to them, and skips the hole that
-   * follows them on both storages (rule G8).
+   * Finds ranges that differ although nothing wrote to them. Skips ahead if a hole follows on both
+   * storage servers (rule G8).
    */
   private Done compare(Twins twins, long offset, int ranges, boolean begin) {
     var ask = new HashRanges(twins.volume(), offset, ranges, begin);

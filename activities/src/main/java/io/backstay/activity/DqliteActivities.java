@@ -7,13 +7,13 @@ import io.temporal.activity.ActivityMethod;
 import java.util.List;
 
 /**
- * Recovers a dqlite cluster on its own machines (rule P22). All steps can be repeated. Those that
- * change directories return the number of nodes.
+ * Recovers a dqlite cluster in place, on its own hosts (rule P22). All steps are idempotent. Steps
+ * that change directories return the number of nodes.
  */
 @ActivityInterface
 public interface DqliteActivities {
   /**
-   * @param run part of the names of the new and the old directories
+   * @param run becomes part of the names of the new and old directories
    */
   record Nodes(String cluster, String run, List<DqlitePlace> places) {
     public Nodes {
@@ -22,30 +22,27 @@ public interface DqliteActivities {
   }
 
   /**
-   * The new directories, next to those in use.
+   * The new directories, created next to the ones in use.
    *
-   * @param finding state of the nodes, for the person who approves
-   * @param loses data that would be lost, for the same person
-   * @param isComplete whether they contain all acknowledged changes
+   * @param finding state of the nodes, shown to the approver
+   * @param loses data that would be lost, shown to the approver
+   * @param isComplete whether the new directories contain all acknowledged changes
    */
   record Prepared(DqliteExchange exchange, String finding, String loses, boolean isComplete) {}
 
-  /**
-   * Copies the directories of the nodes, finds the newest state, and gives each node a new
-   * directory.
-   */
+  /** Copies the nodes' directories, finds the newest state, and gives each node a new directory. */
   @ActivityMethod(name = "PrepareDqlite")
   Prepared prepare(Nodes nodes);
 
-  /** Renames the old directories of all nodes, with the grant that the run has. */
+  /** Uses the run's grant to rename the old directories of all nodes. */
   @ActivityMethod(name = "PutAsideDqlite")
-  int putAside(DqliteExchange exchange, String originalRunId);
+  int setAside(DqliteExchange exchange, String originalRunId);
 
-  /** Moves the new directories to their places. Tries again until all nodes have theirs. */
+  /** Moves the new directories into place. Retries until every node is done. */
   @ActivityMethod(name = "InstallDqlite")
   int install(DqliteExchange exchange);
 
   /** Restores the old directories of all nodes, and deletes the new ones. */
   @ActivityMethod(name = "PutBackDqlite")
-  int putBack(Nodes nodes);
+  int rollBack(Nodes nodes);
 }

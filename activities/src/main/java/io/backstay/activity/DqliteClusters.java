@@ -32,29 +32,20 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Copies the directories of all nodes to this machine, makes new ones as {@code backstay raft
+ * Copies the directories of all nodes to this host, builds new ones as {@code backstay raft
  * recover} does, and sends them back.
+ *
+ * @param beat called after each part is transferred; may throw to abort
  */
-final class DqliteClusters {
+record DqliteClusters(ServerCalls calls, Runnable beat) {
   private static final int TRIES = 3;
 
-  private final ServerCalls calls;
-  private final Runnable beat;
-
   /**
-   * @param beat called after each part; throws to stop
-   */
-  DqliteClusters(ServerCalls calls, Runnable beat) {
-    this.calls = calls;
-    this.beat = beat;
-  }
-
-  /**
-   * @param work an empty directory of this machine
+   * @param work an empty directory on this host
    */
   DqliteActivities.Prepared prepare(DqliteActivities.Nodes nodes, Path work)
       throws IOException, RefusedException {
-    putBack(nodes); // Removes the directories of an earlier attempt.
+    rollBack(nodes); // Removes the directories of an earlier attempt.
     List<Reply.DqliteFound> found = new ArrayList<>();
     List<Path> directories = new ArrayList<>();
     for (DqlitePlace place : nodes.places()) {
@@ -64,8 +55,7 @@ final class DqliteClusters {
     }
     Newest alone = newest(directories);
     List<String> addresses = addresses(nodes.places(), alone);
-    // A copy with the address of its node as its name counts as that node's vote, even without an
-    // info.yaml.
+    // Name each copy after its node's address, so the copy counts as a vote even without info.yaml.
     for (int i = 0; i < addresses.size(); i++)
       directories.set(
           i, Files.move(directories.get(i), directories.get(i).resolveSibling(addresses.get(i))));
@@ -76,11 +66,12 @@ final class DqliteClusters {
     for (int i = 0; i < addresses.size(); i++) {
       String address = addresses.get(i);
       String server = nodes.places().get(i).server();
-      Reply.DqliteFound its = found.get(i);
+      Reply.DqliteFound dqliteFound = found.get(i);
       for (Recovery.Made one : made)
         if (one.node().address().equals(address))
-          send(one.directory(), server, its.path(), nodes.run());
-      exchanged.add(new DqliteExchange.Node(server, its.path(), address, its.state()));
+          send(one.directory(), server, dqliteFound.path(), nodes.run());
+      exchanged.add(
+          new DqliteExchange.Node(server, dqliteFound.path(), address, dqliteFound.state()));
     }
     Position end = Recovery.end(newest);
     return new DqliteActivities.Prepared(
@@ -99,7 +90,7 @@ final class DqliteClusters {
         while (offset < file.sizeBytes()) {
           var read = new DqliteCommand.ReadDqlite(found.path(), file.name(), offset);
           Bytes part = ask(place.server(), read, Reply.DqlitePart.class).bytes();
-          if (part.size() == 0) break; // The node's state will show that the file has changed.
+          if (part.size() == 0) break; // The file shrank; the node's state will show this.
           out.write(part.toArray());
           offset += part.size();
           beat.run();
@@ -109,7 +100,7 @@ final class DqliteClusters {
     return found;
   }
 
-  /** Repeats a command after a lost connection, so that a long transfer need not begin again. */
+  /** Retries a command after a lost connection, so that a long transfer need not start over. */
   private <T extends Reply> T ask(String server, DqliteCommand command, Class<T> expected) {
     for (int tries = 1; ; tries++) {
       try {
@@ -129,14 +120,15 @@ final class DqliteClusters {
     return Newest.of(copies)
         .orElseThrow(() ->
             new RefusedException(
-                Refusal.of(RefusalCode.CORRUPT, "no node has data that can be used")
+                Refusal.of(RefusalCode.CORRUPT, "none of the nodes has usable data")
                     .next(
-                        "copy the directories to one machine; 'backstay raft inspect' shows the damage")));
+                        "copy the directories to one host, then run 'backstay raft inspect'"
+                            + " to see the damage")));
   }
 
   /**
-   * Finds out which node each directory belongs to: from the user's input, from its files, or from
-   * the host of its server.
+   * Uses the user's input, a directory's files or its host to determine which node the directory
+   * belongs to.
    */
   private static List<String> addresses(List<DqlitePlace> places, Newest newest)
       throws RefusedException {
@@ -155,17 +147,19 @@ final class DqliteClusters {
               .collect(Collectors.toSet());
       if (!members.contains(address))
         throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "it is not clear which node of the cluster this is")
+            Refusal.of(
+                    RefusalCode.BAD_INPUT,
+                    "cannot determine which cluster node this directory belongs to")
                 .attempted("recover %s at %s".formatted(place.path(), place.server()))
                 .found("the nodes " + String.join(", ", members.stream().sorted().toList()))
-                .next("write the address of the node before its path: ADDRESS=NODE:/path"));
+                .next("prefix the path with the node's address: ADDRESS=NODE:/path"));
       addresses.add(address);
     }
     if (new HashSet<>(addresses).size() == addresses.size()) return addresses;
     throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "two directories are of the same node")
+        Refusal.of(RefusalCode.BAD_INPUT, "two directories belong to the same node")
             .found(String.join(", ", addresses))
-            .next("give one directory for each node"));
+            .next("specify one directory per node"));
   }
 
   private static Optional<String> onHost(Configuration cluster, String host) {
@@ -177,10 +171,7 @@ final class DqliteClusters {
     return there.size() == 1 ? Optional.of(there.getFirst()) : Optional.empty();
   }
 
-  /**
-   * All members as before, if all nodes are left. Otherwise the nodes that are left, each as a
-   * voter.
-   */
+  /** The previous membership if all nodes survive; otherwise the survivors, all as voters. */
   private static Configuration members(Configuration former, List<String> addresses) {
     if (addresses.size() == former.members().size()) return former;
     return new Configuration(
@@ -211,7 +202,7 @@ final class DqliteClusters {
   }
 
   private static String finding(Newest newest, List<String> addresses) {
-    return "%d of %d nodes are left (%s); the newest data end at %s"
+    return "%d of %d nodes remain (%s); the newest data ends at %s"
         .formatted(
             addresses.size(),
             newest.configuration().members().size(),
@@ -222,21 +213,24 @@ final class DqliteClusters {
   private static String loses(Newest newest) {
     return switch (newest.acknowledged()) {
       case ALL ->
-          "nothing: the old directories stay, and the new ones have all acknowledged changes";
+          "nothing: the old directories are kept, and the new ones contain all acknowledged"
+              + " changes";
       case UNCONFIRMED ->
-          "nothing, unless files were deleted from the directory, which one node alone cannot show";
+          "nothing, unless files were deleted from the directory; deletions cannot be"
+              + " detected with only one node";
       case UNKNOWN ->
-          "the last acknowledged changes, if only the missing nodes have them: %d of %d voters have a whole copy, %d are needed to be sure"
+          "the last acknowledged changes, if they exist only on the missing nodes: %d of %d voters have a complete copy; %d are needed to rule this out"
               .formatted(
                   newest.wholeVoters().size(),
                   newest.configuration().voters().size(),
                   newest.votersNeeded());
-      case SPLIT -> throw new IllegalStateException("two clusters were refused before");
-      case INCOMPLETE -> "acknowledged changes, because a part of the log is lost on all nodes";
+      case SPLIT ->
+          throw new IllegalStateException("a split cluster should have been refused earlier");
+      case INCOMPLETE -> "acknowledged changes, because part of the log is lost on all nodes";
     };
   }
 
-  void putAside(DqliteExchange exchange, String originalRunId, Optional<Signed> grant) {
+  void setAside(DqliteExchange exchange, String originalRunId, Optional<Signed> grant) {
     for (int i = 0; i < exchange.nodes().size(); i++) {
       var aside = new DqliteCommand.PutAsideDqlite(exchange, i, originalRunId, grant);
       ask(exchange.nodes().get(i).server(), aside, Reply.Done.class);
@@ -252,7 +246,7 @@ final class DqliteClusters {
     }
   }
 
-  void putBack(DqliteActivities.Nodes nodes) {
+  void rollBack(DqliteActivities.Nodes nodes) {
     for (DqlitePlace place : nodes.places()) {
       var back = new DqliteCommand.PutBackDqlite(place.path(), nodes.run());
       ask(place.server(), back, Reply.Done.class);

@@ -19,7 +19,7 @@ import java.time.Duration;
 
 /** Implements {@link DqliteActivities}: see {@link DqliteClusters}. */
 public final class DqliteRecoveries implements DqliteActivities {
-  /** Less than half of the time after which Temporal considers a silent activity dead. */
+  /** Less than half of Temporal's heartbeat timeout. */
   private static final Duration BEAT = Duration.ofSeconds(3);
 
   private final ServerCalls calls;
@@ -30,14 +30,13 @@ public final class DqliteRecoveries implements DqliteActivities {
     this.time = time;
   }
 
-  /** One activity. */
   private interface Work<T> {
     T with(DqliteClusters clusters) throws IOException, RefusedException;
   }
 
   /**
-   * Sends heartbeats meanwhile, because reading and writing large files may take longer than
-   * Temporal's heartbeat timeout.
+   * Sends heartbeats while the work runs, because reading and writing large files may take longer
+   * than Temporal's heartbeat timeout.
    */
   private <T> T alive(Work<T> work) {
     ActivityExecutionContext context = Activity.getExecutionContext();
@@ -45,14 +44,14 @@ public final class DqliteRecoveries implements DqliteActivities {
     try {
       return work.with(new DqliteClusters(calls, () -> context.heartbeat(null)));
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(e, "the recovery is tried again");
+      throw TemporalOutage.or(e, "the recovery will be retried");
     } catch (RefusedException e) {
       throw RefusalFailure.of(e.refusal());
     } catch (IOException e) {
       throw RefusalFailure.of(
-          Refusal.of(RefusalCode.SERVER_FAILED, "the worker cannot make the new directories")
+          Refusal.of(RefusalCode.SERVER_FAILED, "the worker cannot create the new directories")
               .found(String.valueOf(e.getMessage()))
-              .next("Backstay tries again; look at the disk of the worker"));
+              .next("Backstay will retry; check the worker's disk"));
     } finally {
       beating.interrupt();
     }
@@ -65,7 +64,8 @@ public final class DqliteRecoveries implements DqliteActivities {
         context.heartbeat(null);
       }
     } catch (InterruptedException | ActivityCompletionException e) {
-      // The activity is over, or the next part notices that it was cancelled.
+      // The activity has finished, or will notice the cancellation after transferring the next
+      // part.
     }
   }
 
@@ -82,17 +82,14 @@ public final class DqliteRecoveries implements DqliteActivities {
   }
 
   @Override
-  public int putAside(DqliteExchange exchange, String originalRunId) {
+  public int setAside(DqliteExchange exchange, String originalRunId) {
     return alive(clusters -> {
-      clusters.putAside(exchange, originalRunId, calls.grant(originalRunId));
+      clusters.setAside(exchange, originalRunId, calls.grant(originalRunId));
       return exchange.nodes().size();
     });
   }
 
-  /**
-   * The old directories have been renamed by now, so there is no way back: wait until each problem
-   * is solved.
-   */
+  /** Retries until it succeeds: once the old directories are renamed, there is no way back. */
   @Override
   public int install(DqliteExchange exchange) {
     return alive(clusters -> {
@@ -107,15 +104,15 @@ public final class DqliteRecoveries implements DqliteActivities {
   }
 
   @Override
-  public int putBack(Nodes nodes) {
+  public int rollBack(Nodes nodes) {
     return alive(clusters -> {
-      clusters.putBack(nodes);
+      clusters.rollBack(nodes);
       withdrawPaths(nodes.cluster());
       return nodes.places().size();
     });
   }
 
-  /** An operator permitted the directories for this run only (rule U2). */
+  /** Revokes the directory access that an operator granted for this run only (rule U2). */
   private void withdrawPaths(String cluster) {
     calls.ask(calls.catalogServer(), new Command.WithdrawPaths(cluster), Reply.Done.class);
   }

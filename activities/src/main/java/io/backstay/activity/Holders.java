@@ -1,10 +1,7 @@
 package io.backstay.activity;
 
-/** Finds out if a run that holds a reservation or a point still works (rule K2). */
+/** Checks whether the run that holds a reservation or a point is still open (rule K2). */
 public interface Holders {
-  /**
-   * Whether the latest run with that workflow id is open and belongs to that original run. True if
-   * this is not known.
-   */
+  /** Whether the workflow's latest run is open and has this original run id. True if unknown. */
   boolean isOpen(String workflowId, String originalRunId);
 }

@@ -5,20 +5,20 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * The last news that a run received. Each news adds four events to the run's history, so they must
- * be rare, however long the run takes and however often a connection is lost.
+ * The last status update that a run received. Each update adds four events to the run's history, so
+ * updates must stay rare even if the run is long or keeps losing its connection.
  *
- * @param begun start of the watching
- * @param times number of news until now
- * @param waiting reason for waiting at that time, or null
+ * @param begun when watching started
+ * @param times number of updates so far
+ * @param waiting reason for waiting at the time of the update, or null
  */
 public record LastNews(Instant begun, Instant at, int times, long bytesDone, String waiting) {
   static final Duration SOONEST = Duration.ofSeconds(10);
 
-  /** Progress is reported again after a tenth of the time that the run has already taken. */
+  /** Progress is reported again after a tenth of the run's elapsed time. */
   private static final int PART = 10;
 
-  /** This many changes between waiting and continuing are reported at once. */
+  /** Only this many switches between waiting and running are reported immediately. */
   private static final int AT_ONCE_MAX = 50;
 
   static LastNews nothing(Instant begun) {
@@ -29,7 +29,6 @@ public record LastNews(Instant begun, Instant at, int times, long bytesDone, Str
     return new LastNews(begun, now, times + 1, newBytesDone, newWaiting);
   }
 
-  /** Whether this news should be sent now. */
   boolean isDue(Instant now, long newBytesDone, String newWaiting) {
     boolean changed = !Objects.equals(waiting, newWaiting);
     if (!changed && newBytesDone == bytesDone) return false;

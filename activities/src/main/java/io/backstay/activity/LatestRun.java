@@ -12,7 +12,7 @@ import io.temporal.serviceclient.WorkflowServiceStubs;
 import java.util.Optional;
 
 /**
- * The latest run with a workflow id, from Temporal.
+ * The latest run with a given workflow id, as reported by Temporal.
  *
  * @param execution its workflow id and run id
  * @param began its first event, with type, input and original run
@@ -69,9 +69,7 @@ public record LatestRun(
         == WorkflowExecutionStatus.WORKFLOW_EXECUTION_STATUS_RUNNING;
   }
 
-  /**
-   * The run id in the run's first event. A reset changes the run id, but not this one (rule K3).
-   */
+  /** The run id in the run's first event. Unlike the current id, it survives a reset (rule K3). */
   public String originalRunId() {
     String original = began.getOriginalExecutionRunId();
     return original.isEmpty() ? execution.getRunId() : original;

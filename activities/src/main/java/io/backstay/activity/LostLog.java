@@ -12,34 +12,26 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * Decides if a gid can never become a point any more. This is so if the log up to the gid was
- * discarded (rule L6), if its session has ended (rule M2), or if a proxy has lost it after the
- * storage released it (rule X1), and no server is still sending or receiving it. The servers are
- * asked in the order of the data's way. So data that were in transfer have reached an archive when
- * the archives are asked last:
+ * Detects that a gid can never become a point. This happens if the log up to the gid was discarded
+ * (rule L6), if the gid's log session has ended (rule M2), or if a proxy lost that log after the
+ * storage released it (rule X1). In addition, no server may still be sending or receiving the log.
+ * The servers are queried in data flow order, so any data in transit has reached an archive by the
+ * time the archives are queried:
  *
  * <pre>
- *   storage:  sends no more of that log; where that was sent, no operation runs, of which an image
- *             may come
- *   proxies:  all of them were heard, none takes a log of that volume, none has a diff for an archive
- *   archives: where that log was sent all of them were heard, no image is on its way in
- *             have no such point                                             ({@link PointCalls})
+ *   storage:  is no longer sending that log; if it was sent, is running no operation that could
+ *             produce an image
+ *   proxies:  all answered; none is receiving the volume's log or holds a diff for an archive
+ *   archives: if the log was sent, all answered and none is receiving an image;
+ *             none has the point                                             ({@link PointCalls})
  * </pre>
  *
- * <p>A server that does not answer may have the log: then nothing is lost yet.
+ * <p>A server that does not answer may have the log, so nothing counts as lost yet.
  */
-final class LostLog {
-  private final ServerCalls calls;
-  private final Awaited point;
-
-  LostLog(ServerCalls calls, Awaited point) {
-    this.calls = calls;
-    this.point = point;
-  }
+record LostLog(ServerCalls calls, Awaited point) {
 
   /**
-   * The reason why the point can never exist, if no archive has it now; empty while it is still
-   * possible.
+   * Why the point can never exist; empty if it may still arrive. Assumes that no archive has it.
    */
   Optional<Refusal> evidence() {
     if (point.storage().isEmpty()) return Optional.empty();
@@ -48,7 +40,7 @@ final class LostLog {
       if (storage == null || storage.log().isEmpty()) return Optional.empty();
       Reply.LogFacts log = storage.log().get();
       boolean sent = !isGone(log);
-      if (sent && !isLetGo(log) || isOnItsWay(log)) return Optional.empty();
+      if (sent && !isReleased(log) || isInTransit(log)) return Optional.empty();
       if (sent && (!storage.running().isEmpty() || isImageComing())) return Optional.empty();
       return Optional.of(refusal(log));
     } catch (ApplicationFailure e) {
@@ -63,24 +55,21 @@ final class LostLog {
   }
 
   /**
-   * Whether the storage has no log up to the gid any more: either it keeps none, or its log begins
-   * with a later session.
+   * Whether the storage no longer has the log up to the gid: it keeps no log at all, or its log
+   * starts with a later session.
    */
   private boolean isGone(Reply.LogFacts log) {
     return !log.protectedNow() || log.firstGid().orElse(0L) > point.gid();
   }
 
-  private boolean isLetGo(Reply.LogFacts log) {
+  private boolean isReleased(Reply.LogFacts log) {
     return log.shipping()
         .flatMap(Reply.ShippingFacts::letGoGid)
         .filter(gid -> gid >= point.gid())
         .isPresent();
   }
 
-  /**
-   * An image that began before the gid can make it a point, together with diffs that are already
-   * there.
-   */
+  /** Existing diffs can still turn an image transfer begun before the gid into the point. */
   private boolean isImageComing() {
     return !point.archives().stream()
         .allMatch(archive ->
@@ -90,7 +79,7 @@ final class LostLog {
                 .isPresent());
   }
 
-  private boolean isOnItsWay(Reply.LogFacts log) {
+  private boolean isInTransit(Reply.LogFacts log) {
     return calls.catalog().servers(Role.PROXY).stream()
         .map(ServerRecord::name)
         .flatMap(proxy -> facts(proxy).flatMap(Reply.VolumeFacts::spool).stream())
@@ -98,8 +87,8 @@ final class LostLog {
   }
 
   /**
-   * Whether the proxy is receiving log of a former session. The current session began after the
-   * gid, so its log does not help.
+   * Whether the proxy is receiving the log of an earlier session. The current session started after
+   * the gid, so its log does not help.
    */
   private static boolean isTaking(Reply.SpoolFacts spool, Reply.LogFacts log) {
     return spool
@@ -119,20 +108,21 @@ final class LostLog {
                 RefusalCode.NEVER_RESTORABLE,
                 "gid %d of %s can never become restorable".formatted(point.gid(), point.volume()))
             .attempted(
-                "wait until %s can restore it".formatted(String.join(" or ", point.archives())));
+                "wait until %s can restore the point"
+                    .formatted(String.join(" or ", point.archives())));
     Optional<Long> later = laterGid();
     if (later.isEmpty())
       return never
-          .found(found(log) + ", and no proxy has it")
+          .found(found(log) + ", and no proxy has a copy")
           .next("backstay backup full " + point.volume());
     return never
         .found(
-            "it lies in a gap that a backup has closed since; gid %d is restorable"
+            "the point lies in a gap that a later backup has closed; gid %d is restorable"
                 .formatted(later.get()))
         .next("backstay snapshot take " + point.volume());
   }
 
-  /** The newest restorable gid, if any reachable archive has a point after the awaited one. */
+  /** The newest restorable gid, if a reachable archive has a point newer than the awaited gid. */
   private Optional<Long> laterGid() {
     return calls
         .askThoseThere(
@@ -150,10 +140,10 @@ final class LostLog {
       return "the log up to gid %d was sent and then discarded"
           .formatted(log.shipping().orElseThrow().letGoGid().orElseThrow());
     if (log.givenUp().isPresent())
-      return "the log%s was discarded at %s, when it was full"
+      return "the log%s filled up and was discarded at %s"
           .formatted(
               log.givenUpFrom().map(" from lsid %d on"::formatted).orElse(""), log.givenUp().get());
-    return "the log of its session was discarded, and session %d began%s"
+    return "the log of the point's session was discarded, and session %d began%s"
         .formatted(log.session(), log.firstGid().map(" with gid %d"::formatted).orElse(""));
   }
 }

@@ -7,15 +7,15 @@ import io.temporal.activity.ActivityMethod;
 import java.util.Objects;
 import java.util.Optional;
 
-/** Operations of servers: start or attach, watch, stop (rules K3, K4). */
+/** Controls operations on servers: start or attach, watch, stop (rules K3, K4). */
 @ActivityInterface
 public interface OperationActivities {
   /**
-   * One operation at one server.
+   * One operation on one server.
    *
    * @param operation original run id + "/" + step
-   * @param epoch of the run's reservation; 0 for work with a hold
-   * @param heldGid of work with a hold: the point to hold while it runs
+   * @param epoch epoch of the run's reservation; 0 if the work uses a hold instead
+   * @param heldGid the point to hold while the work runs, if it uses a hold
    */
   record Order(
       String server,
@@ -31,24 +31,24 @@ public interface OperationActivities {
   }
 
   /**
-   * Starts the operation, or attaches to it, and watches it until it is over. If the activity ends
-   * early, the operation continues, and the next attempt attaches to it.
+   * Starts or attaches to the operation, and watches it to completion. If the activity exits early,
+   * the operation continues, and the next attempt reattaches.
    */
   @ActivityMethod(name = "CarryOut")
   WorkResult carryOut(Order order);
 
   /**
-   * Waits until an operator has permitted the run to destroy data (rule U3). The permission itself
-   * stays at the catalog, and does not get into the history.
+   * Waits until an operator has permitted the run to destroy data (rule U3). The grant stays in the
+   * catalog and never enters the workflow history.
    */
   @ActivityMethod(name = "AwaitGrant")
   void awaitGrant(String originalRunId);
 
-  /** Stops the operation in a steady state, if it is not over. */
+  /** Stops the operation, leaving a steady state. Does nothing if it has already finished. */
   @ActivityMethod(name = "CancelOperation")
   void cancel(Order order);
 
-  /** Holds the order's point for its operation (rule X10). */
+  /** Places a hold on the order's point for the duration of the operation (rule X10). */
   @ActivityMethod(name = "TakeHold")
   void takeHold(Order order);
 

@@ -21,21 +21,16 @@ import java.util.OptionalLong;
 
 /** Implements {@link OperationActivities} with commands to the servers. */
 public final class OperationCalls implements OperationActivities {
-  /**
-   * The time between two questions about the progress is this part of the time that has already
-   * passed.
-   */
+  /** The interval between progress polls is the elapsed time divided by this number. */
   private static final int POLL_PART = 100;
 
   private static final Duration POLL_SOONEST = Duration.ofMillis(50);
   private static final Duration POLL_LATEST = Duration.ofSeconds(1);
 
-  /** Servers usually answer within milliseconds. After this time, one counts as silent. */
+  /** Servers usually respond within milliseconds; after this long they count as unresponsive. */
   private static final Duration SILENCE = Duration.ofSeconds(3);
 
-  /**
-   * Equal to the time for which an archive itself keeps the hold of a parked operation (rule X10).
-   */
+  /** Matches how long an archive keeps the hold of a parked operation (rule X10). */
   static final Duration HOLD_FOR = Duration.ofHours(24);
 
   static final Duration HOLD_RENEWED_EVERY = Duration.ofMinutes(10);
@@ -59,9 +54,10 @@ public final class OperationCalls implements OperationActivities {
     try {
       return watcher.untilOver();
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(
+      throw TemporalOutage.or(
           e,
-          "%s continues at %s; it is watched again".formatted(order.operation(), order.server()));
+          "%s is still running on %s; monitoring will resume"
+              .formatted(order.operation(), order.server()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -78,14 +74,13 @@ public final class OperationCalls implements OperationActivities {
         time.sleep(pollAfter(Duration.ofNanos(time.nanos() - begunNanos)));
       }
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(e, "the catalog is asked again for the approval");
+      throw TemporalOutage.or(e, "the wait for approval will resume");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
     }
   }
 
-  /** One attempt to watch one operation. */
   private final class Watcher {
     private final Order order;
     private final ActivityExecutionContext context;
@@ -128,8 +123,8 @@ public final class OperationCalls implements OperationActivities {
     }
 
     /**
-     * Asks for the progress. First it starts the operation or attaches to it, also again if the
-     * server does not know the operation.
+     * Polls for progress. Starts or attaches to the operation on the first call, and again whenever
+     * the server does not know the operation.
      */
     private OperationReport look() throws InterruptedException {
       try {
@@ -144,7 +139,7 @@ public final class OperationCalls implements OperationActivities {
       } catch (ApplicationFailure e) {
         if (e.isNonRetryable()) throw e;
         progress = progress.failing(time.now(), reason(e));
-        beat(); // The next attempt needs to know since when it has been waiting.
+        beat(); // The next attempt needs to know when the wait started.
         throw e;
       }
     }
@@ -155,10 +150,7 @@ public final class OperationCalls implements OperationActivities {
       return new Command.Start(order.operation(), order.volume(), order.epoch(), permitted, asker);
     }
 
-    /**
-     * Sends heartbeats while a server does not answer. Otherwise, Temporal would assume that the
-     * worker is dead.
-     */
+    /** Sends heartbeats while it waits, so that Temporal does not consider the worker dead. */
     private Reply asked(Command command) throws InterruptedException {
       Gate answered = time.gate();
       Thread beating = time.fork("beat " + order.operation(), () -> beatUntil(answered));
@@ -177,7 +169,7 @@ public final class OperationCalls implements OperationActivities {
           beat();
         }
       } catch (ActivityCompletionException e) {
-        // The watching thread gets the cancellation with its own next heartbeat.
+        // The watcher thread will see the cancellation at its next heartbeat.
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -211,7 +203,7 @@ public final class OperationCalls implements OperationActivities {
     }
   }
 
-  /** Sends the state to the run if that is due, and remembers what was sent. */
+  /** Sends the progress to the run if an update is due, and records what was sent. */
   static OperationProgress tellRun(
       ActivityExecutionContext context, Time time, OperationProgress progress) {
     Instant now = time.now();
@@ -226,7 +218,7 @@ public final class OperationCalls implements OperationActivities {
     return progress.telling(told);
   }
 
-  /** The reason in one sentence. The refusal's other parts are shown elsewhere. */
+  /** Extracts the one-sentence reason. The rest of the refusal is shown elsewhere. */
   static String reason(ApplicationFailure failure) {
     return RefusalFailure.refusal(failure)
         .map(Refusal::message)
@@ -234,15 +226,15 @@ public final class OperationCalls implements OperationActivities {
   }
 
   private static Refusal cancelledElsewhere(Order order) {
-    return Refusal.of(RefusalCode.CANCELLED, "the operation was cancelled at its server")
+    return Refusal.of(RefusalCode.CANCELLED, "the operation was cancelled on its server")
         .attempted("%s of %s".formatted(order.work().kind().word(), order.volume()))
         .found("%s at %s is cancelled".formatted(order.operation(), order.server()))
-        .next("start a new run; it continues with the data that were already copied");
+        .next("start a new run, which will reuse the data already copied");
   }
 
   /**
-   * The time until the next question: short at first, so that the end of short work is noticed at
-   * once, and longer later, so that long work needs few questions.
+   * The delay before the next poll. It starts short, to detect quick completions promptly, and then
+   * grows, so that long operations need few polls.
    */
   static Duration pollAfter(Duration taken) {
     Duration part = taken.dividedBy(POLL_PART);
@@ -274,12 +266,12 @@ public final class OperationCalls implements OperationActivities {
   }
 
   /**
-   * Tells the catalog, which the server asks before it resumes the operation (rule G6). If that
-   * fails too, the next attempt of this activity repeats it.
+   * Records the cancellation in the catalog, which the server checks before resuming the operation
+   * (rule G6). If the catalog update also fails, the activity is retried.
    */
   private void leaveCancel(Order order) {
     String run = Activity.getExecutionContext().getInfo().getWorkflowRunId();
-    boolean timedOut = Thread.interrupted(); // by a server that hangs
+    boolean timedOut = Thread.interrupted(); // set if a hung server caused a timeout
     try {
       calls.askIfThere(
           calls.catalogServer(), new Command.LeaveCancel(order.operation(), run), Reply.Done.class);

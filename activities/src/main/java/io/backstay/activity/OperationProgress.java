@@ -1,21 +1,22 @@
 package io.backstay.activity;
 
 import io.backstay.model.OperationReport;
+import io.backstay.model.Waiting;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 
 /**
- * The last state that the watcher saw. It is sent with each heartbeat, so that Temporal shows it,
- * and the next attempt knows since when there has been no progress. It is only a hint: the server
- * has the valid state (rule K3).
+ * The last state that the watcher saw. Each heartbeat includes this record, so that Temporal can
+ * show it and the next attempt knows when progress stopped. The record is only a hint: the server's
+ * state is authoritative (rule K3).
  *
- * @param waiting reason why the operation waits, or null
- * @param failingSince time of the first failure in a row, or null; shown as "waiting since" (rule
- *     K4)
- * @param failing reason of these failures, or null
+ * @param waiting reason why the operation is waiting, or null
+ * @param failingSince when the current series of failures began, or null; shown as "waiting since"
+ *     (rule K4)
+ * @param failing reason for these failures, or null
  * @param alarmed whether an alarm is active
- * @param told last news that the run received; null if there was none
+ * @param told last update that the run received, or null
  */
 public record OperationProgress(
     String operation,
@@ -51,13 +52,13 @@ public record OperationProgress(
         null);
   }
 
-  /** For waiting without an operation. */
+  /** The state while waiting for something other than an operation. */
   static OperationProgress waiting(String forWhat, Instant since) {
     return new OperationProgress(
         "", "", "WAITING", "", 0, 0, 0, 0, since, forWhat, null, null, false, null);
   }
 
-  /** A server answered without any news. */
+  /** The state after the server responded with nothing new. */
   OperationProgress answered() {
     return failingSince == null ? this : waiting(waiting, lastProgress).telling(told);
   }
@@ -73,7 +74,7 @@ public record OperationProgress(
         report.bytesSent(),
         report.bytesResent(),
         report.lastProgress(),
-        report.waiting().orElse(null),
+        report.waiting().map(Waiting::toString).orElse(null),
         null,
         null,
         alarmed,
@@ -84,7 +85,6 @@ public record OperationProgress(
     return with(failingSince, failing, raised, told);
   }
 
-  /** The server could not be asked. */
   OperationProgress failing(Instant now, String cause) {
     return with(failingSince == null ? now : failingSince, cause, alarmed, told);
   }
@@ -118,7 +118,7 @@ public record OperationProgress(
     return "since %s: %s".formatted(failingSince.truncatedTo(ChronoUnit.SECONDS), failing);
   }
 
-  /** The progress in words; null if no bytes are counted. */
+  /** The progress as text; null if the operation does not count bytes. */
   String far(Instant now) {
     if (bytesTotal <= 0) return null;
     return "%s of %s (%d %%) at %s"

@@ -9,14 +9,14 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Points at archives. */
+/** Activities for the points stored at archives. */
 @ActivityInterface
 public interface PointActivities {
   /**
-   * @param archives server names; it is enough if one of them has the point
+   * @param archives server names; the point needs to reach only one of them
    * @param storage the storage whose log contains the gid
-   * @param time time of the point, if known; a point with the same gid and another time is a
-   *     different one
+   * @param time time of the point, if known; a point with the same gid and a different time does
+   *     not match
    */
   record Awaited(
       String volume,
@@ -32,13 +32,13 @@ public interface PointActivities {
       Names.require("volume", volume);
       archives = List.copyOf(archives);
       if (archives.isEmpty())
-        throw new IllegalArgumentException("no archive of %s to wait for".formatted(volume));
+        throw new IllegalArgumentException("%s has no archive to wait for".formatted(volume));
     }
   }
 
   /**
-   * Waits until an archive lists the gid as a clean point. If that can never happen, it fails with
-   * {@code never-restorable} and is not retried.
+   * Waits until an archive lists the gid as a clean point. If that can never happen, fails with the
+   * non-retryable error {@code never-restorable}.
    *
    * @return name of that archive
    */

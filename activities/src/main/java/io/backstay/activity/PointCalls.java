@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /** Implements {@link PointActivities} with commands to the archives. */
 public final class PointCalls implements PointActivities {
-  /** How often to check if the point is still possible. */
+  /** How often to check whether the point can still arrive. */
   private static final Duration LOST_EVERY = Duration.ofSeconds(10);
 
   private final ServerCalls calls;
@@ -34,21 +34,20 @@ public final class PointCalls implements PointActivities {
     try {
       return watcher.untilRestorable();
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(
-          e, "gid %d of %s is asked for again".formatted(point.gid(), point.volume()));
+      throw TemporalOutage.or(
+          e, "the wait for gid %d of %s will resume".formatted(point.gid(), point.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
     }
   }
 
-  /** Skips servers that are away, because they send by themselves when they are back. */
+  /** Skips unreachable servers, because they resume sending on their own when they come back. */
   @Override
   public void sendAgain(ProtectionRecord record) {
     calls.askThoseThere(record.senders(), new Command.Kick(record.volume()), Reply.Done.class);
   }
 
-  /** One attempt to wait for one point. */
   private final class Watcher {
     private final Awaited point;
     private final ActivityExecutionContext context;
@@ -81,7 +80,7 @@ public final class PointCalls implements PointActivities {
 
     /**
      * Looks for evidence that the log is lost, and then asks the archives once more, because the
-     * point may have arrived meanwhile (see {@link LostLog}).
+     * point may have arrived in the meantime (see {@link LostLog}).
      */
     private Optional<String> unlessLost() {
       if (time.nanos() - lookedNanos < LOST_EVERY.toNanos()) return Optional.empty();
@@ -94,7 +93,7 @@ public final class PointCalls implements PointActivities {
       throw RefusalFailure.of(lost.get());
     }
 
-    /** The damage that prevents all archives from making the point, if there is such damage. */
+    /** Returns a refusal if no archive can produce the point because of damaged data. */
     private Optional<Refusal> withoutBase() {
       Optional<Refusal> first = Optional.empty();
       for (String archive : point.archives()) {
@@ -106,8 +105,8 @@ public final class PointCalls implements PointActivities {
     }
 
     /**
-     * Returns the archive that has the point. Fails if no archive answers (rule K4), or if the
-     * point needs damaged data at all archives that answer.
+     * Returns the archive that has the point. Fails if no archive responds (rule K4), or if the
+     * point depends on damaged data at every responding archive.
      */
     private Optional<String> look() {
       List<ApplicationFailure> failures = new ArrayList<>();
@@ -130,7 +129,7 @@ public final class PointCalls implements PointActivities {
       }
       ApplicationFailure failure = worthMost(failures);
       progress = progress.failing(time.now(), OperationCalls.reason(failure));
-      beat(); // The next attempt needs to know since when it has been waiting.
+      beat(); // The next attempt needs to know when the wait started.
       throw failure;
     }
 
@@ -150,11 +149,11 @@ public final class PointCalls implements PointActivities {
   }
 
   private static String waiting(Awaited point) {
-    return "%s to have gid %d of %s"
+    return "%s to receive gid %d of %s"
         .formatted(String.join(" or ", point.archives()), point.gid(), point.volume());
   }
 
-  /** Prefers a failure that is only temporary, because then it makes sense to retry. */
+  /** Prefers a transient failure, because it is worth retrying. */
   private static ApplicationFailure worthMost(List<ApplicationFailure> failures) {
     return failures.stream()
         .filter(failure -> !failure.isNonRetryable())

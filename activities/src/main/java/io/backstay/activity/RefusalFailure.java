@@ -9,38 +9,46 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * Converts a {@link Refusal} to a failure of Temporal. Its type is the word of the code. Its
- * details are the refusal and, for {@code already-running}, the holder of the volume (rule K4).
+ * Converts a {@link Refusal} to a Temporal failure. The failure type is the refusal code as a
+ * string. The details are the refusal and, for {@code already-running}, the holder of the volume
+ * (rule K4).
  */
 public final class RefusalFailure {
-  /** Maximum length of each text, because Temporal ends a run whose failure is too long. */
+  /** Maximum length of each text field. Temporal terminates a run whose failure is too large. */
   private static final int CHARACTERS_MAX = 20_000;
 
   private RefusalFailure() {}
 
-  /** Temporal retries it if the code's advice is to retry. Otherwise it is final. */
+  /** Temporal retries the failure only if the refusal code advises a retry. */
   public static ApplicationFailure of(Refusal whole) {
     Refusal refusal = whole.cut(CHARACTERS_MAX);
     return withoutStack(build(refusal).setDetails(refusal).build());
   }
 
-  /** Like {@link #of(Refusal)}, with the run that holds the volume. */
+  /** Like {@link #of(Refusal)}, but also names the run that holds the volume. */
   public static ApplicationFailure of(Refusal whole, Reservation holder) {
     Refusal refusal = whole.cut(CHARACTERS_MAX);
     return withoutStack(build(refusal).setDetails(refusal, holder).build());
   }
 
-  /**
-   * Removes the stack trace, which the web UI would show below the reason, and which helps no user.
-   */
+  /** A server that did not respond, and the reason, such as "connection refused". */
+  public record Unanswered(String server, String reason) {}
+
+  /** Like {@link #of(Refusal)}, but also names the server that did not respond. */
+  public static ApplicationFailure of(Refusal whole, Unanswered server) {
+    Refusal refusal = whole.cut(CHARACTERS_MAX);
+    return withoutStack(build(refusal).setDetails(refusal, server).build());
+  }
+
+  /** Omits the stack trace, which would only clutter the web UI. */
   private static ApplicationFailure withoutStack(ApplicationFailure failure) {
     failure.setStackTrace(new StackTraceElement[0]);
     return failure;
   }
 
   /**
-   * Benign, because it is expected: the SDK then neither counts it as an error nor logs its stack
-   * trace.
+   * Marks the failure as benign, because it is expected. The SDK then neither counts it as an error
+   * nor logs its stack trace.
    */
   private static ApplicationFailure.Builder build(Refusal refusal) {
     return ApplicationFailure.newBuilder()
@@ -63,7 +71,7 @@ public final class RefusalFailure {
     if (!text.isEmpty()) line.append("; ").append(what).append(": ").append(text);
   }
 
-  /** Whether a failure is a refusal with that code, also one that came from a child workflow. */
+  /** Whether a failure is a refusal with this code, including one from a child workflow. */
   public static boolean isOf(Throwable failure, RefusalCode code) {
     return failure instanceof ApplicationFailure refused && refused.getType().equals(code.word());
   }
@@ -75,7 +83,16 @@ public final class RefusalFailure {
 
   /** The run that holds the volume, from a failure of type {@code already-running}. */
   public static Optional<Reservation> holder(ApplicationFailure failure) {
-    return detail(failure, 1, Reservation.class);
+    return isOf(failure, RefusalCode.UNREACHABLE)
+        ? Optional.empty()
+        : detail(failure, 1, Reservation.class);
+  }
+
+  /** The server that did not answer, from a failure of type {@code unreachable}. */
+  public static Optional<Unanswered> unanswered(ApplicationFailure failure) {
+    return isOf(failure, RefusalCode.UNREACHABLE)
+        ? detail(failure, 1, Unanswered.class)
+        : Optional.empty();
   }
 
   private static <T> Optional<T> detail(ApplicationFailure failure, int index, Class<T> type) {
@@ -85,7 +102,8 @@ public final class RefusalFailure {
     try {
       return Optional.ofNullable(failure.getDetails().get(index, type));
     } catch (DataConverterException e) {
-      return Optional.empty(); // The details belong to a failure that is not ours.
+      return Optional
+          .empty(); // The failure was not created by Backstay, so its details have another format.
     }
   }
 }

@@ -7,11 +7,11 @@ import io.backstay.model.Signed;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 
-/** Commands of runs to the catalog (rules K1, K2). All are idempotent. */
+/** Commands that runs send to the catalog (rules K1, K2). All are idempotent. */
 @ActivityInterface
 public interface ReservationActivities {
   /**
-   * @param originalRunId of the run that asks
+   * @param originalRunId original run id of the requesting run
    */
   record Request(
       String volume,
@@ -21,8 +21,9 @@ public interface ReservationActivities {
       String inputHash) {}
 
   /**
-   * Reserves the volume. If the run that holds it is over, this run takes over with a higher epoch.
-   * If that run is open, or if Temporal does not know, this run ends with {@code already-running}.
+   * Reserves the volume. If the current holder has finished, this run takes over with a higher
+   * epoch. If the holder is still open, or its state is unknown, this run fails with {@code
+   * already-running}.
    */
   @ActivityMethod(name = "Reserve")
   Reservation reserve(Request request);
@@ -31,8 +32,8 @@ public interface ReservationActivities {
   void release(String volume, long epoch);
 
   /**
-   * Records that the run may destroy nothing any more, even if an older copy of Temporal's database
-   * continues it (rule K11).
+   * Revokes the run's permission to destroy data. It stays revoked even if the run is later resumed
+   * from an older copy of Temporal's database (rule K11).
    */
   @ActivityMethod(name = "EndRun")
   void endRun(String originalRunId);
@@ -41,9 +42,9 @@ public interface ReservationActivities {
   Signed writeProtection(long epoch, ProtectionRecord record);
 
   /**
-   * Writes the record of a cleared volume again, so that it is the same volume as before.
+   * Recreates the record of a cleared volume, preserving the volume's identity.
    *
-   * @param epoch the highest one that a server has seen for this name
+   * @param epoch the highest epoch that any server has seen for this name
    */
   @ActivityMethod(name = "AdoptVolume")
   Signed adopt(ProtectionRecord record, long epoch);

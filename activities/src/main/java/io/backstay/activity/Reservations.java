@@ -15,8 +15,8 @@ public final class Reservations implements ReservationActivities {
   private static final Logger LOG = LoggerFactory.getLogger(Reservations.class);
 
   /**
-   * Number of immediate attempts, because another run may reserve the volume in between. After
-   * that, Temporal retries later.
+   * Limits immediate attempts when other runs reserve the volume first. After that, Temporal
+   * retries the activity.
    */
   private static final int TURNS_MAX = 3;
 
@@ -50,11 +50,11 @@ public final class Reservations implements ReservationActivities {
   }
 
   /**
-   * Returns the holder if its run is over. Fails if that run still works, or for any other answer.
+   * Returns the holder if its run has finished. Fails if the run is open, or on any other reply.
    */
   private Reservation overHolder(Reply reply, int turn) {
     if (!(reply instanceof Reply.Refused refused)) {
-      throw new IllegalStateException("a reservation was answered with " + reply);
+      throw new IllegalStateException("unexpected reply to a reservation request: " + reply);
     }
     boolean conflict = refused.refusal().code() == RefusalCode.ALREADY_RUNNING;
     if (!conflict || refused.holder().isEmpty() || turn == TURNS_MAX) {
@@ -64,7 +64,7 @@ public final class Reservations implements ReservationActivities {
     if (holders.isOpen(holder.workflowId(), holder.originalRunId()))
       throw ServerCalls.failure(refused);
     LOG.warn(
-        "{} is reserved by {} (run {}, epoch {}), which has ended: taking over",
+        "{} is reserved by {} (run {}, epoch {}), which has ended; taking over the reservation",
         holder.volume(),
         holder.workflowId(),
         holder.originalRunId(),
@@ -95,11 +95,12 @@ public final class Reservations implements ReservationActivities {
   @Override
   public Signed adopt(ProtectionRecord record, long epoch) {
     String catalog = calls.catalogServer();
-    // An earlier attempt may have written it, or the volume was cleared only in part.
+    // An earlier attempt may have written the record, or the volume was only partly cleared.
     for (Signed known :
         calls.ask(catalog, new Command.ReadCatalog(), Reply.CatalogRecords.class).protections()) {
-      ProtectionRecord its = ServerCalls.read(known);
-      if (its.volume().equals(record.volume()) && its.born().equals(record.born())) return known;
+      ProtectionRecord protectionRecord = ServerCalls.read(known);
+      if (protectionRecord.volume().equals(record.volume())
+          && protectionRecord.born().equals(record.born())) return known;
     }
     return calls
         .ask(catalog, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)

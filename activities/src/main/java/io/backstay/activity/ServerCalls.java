@@ -17,6 +17,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
 import io.temporal.failure.ApplicationFailure;
 import java.io.IOException;
 import java.time.Duration;
@@ -29,17 +30,14 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Sends commands to servers for activities. Refusals and unreachable servers become failures, which
- * Temporal shows and, depending on the refusal's advice, retries (rule K4).
+ * Sends commands to servers on behalf of activities. Refusals and unreachable servers become
+ * activity failures. Temporal shows them, and retries if the refusal advises it (rule K4).
  */
 public final class ServerCalls {
-  /** After this many lost connections in a row, a server counts as away. */
+  /** After this many lost connections in a row, a server counts as unreachable. */
   private static final int TRIES = 3;
 
-  /**
-   * Less than the time limit of an activity: a server that does not answer within this time counts
-   * as away, too.
-   */
+  /** After this long, a server counts as unreachable. Must be shorter than the activity timeout. */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
   private final Servers servers;
@@ -61,15 +59,15 @@ public final class ServerCalls {
     throw unexpected(command.getClass().getSimpleName() + " at " + server, reply);
   }
 
-  /** Like {@link #ask}, but empty if the server is away. */
+  /** Like {@link #ask}, but empty if the server is unreachable. */
   public <T extends Reply> Optional<T> askIfThere(
       String server, Command command, Class<T> expected) {
     return Optional.ofNullable(askThoseThere(List.of(server), command, expected).get(server));
   }
 
   /**
-   * The answers of all servers that are not away, by their names. All are asked at the same time,
-   * so a server that hangs does not delay the others.
+   * The replies of all reachable servers, by name. The servers are queried in parallel, so a hung
+   * server does not delay the others.
    */
   public <T extends Reply> Map<String, T> askThoseThere(
       Collection<String> asked, Command command, Class<T> expected) {
@@ -109,19 +107,18 @@ public final class ServerCalls {
     }
   }
 
-  /** The server's facts about a volume; empty if the server has nothing but a ledger of it. */
+  /** What the server knows about a volume; empty if only the volume's ledger is left there. */
   public static Optional<Reply.VolumeFacts> known(Reply.Volumes volumes, String volume) {
-    return volumes.find(volume).filter(its -> !its.state().equals("CLEAR"));
+    return volumes.find(volume).filter(known -> !known.state().equals("CLEAR"));
   }
 
-  /** The failure for a refusal, or for an answer of an unexpected type. */
   private static ApplicationFailure unexpected(String attempted, Reply reply) {
     if (reply instanceof Reply.Refused refused) return failure(refused);
     return RefusalFailure.of(
-        Refusal.of(RefusalCode.OTHER, "a server gave an unexpected answer")
+        Refusal.of(RefusalCode.OTHER, "a server sent an unexpected response")
             .attempted(attempted)
             .found(reply.getClass().getSimpleName())
-            .next("compare the releases of worker and server"));
+            .next("check that the worker and the server run the same release"));
   }
 
   static ApplicationFailure unexpected(OperationActivities.Order order, Reply reply) {
@@ -135,18 +132,19 @@ public final class ServerCalls {
     try {
       return servers.call(server, command);
     } catch (IOException e) {
-      throw unreachable(command.getClass().getSimpleName() + " at " + server, e);
+      throw unreachable(server, command.getClass().getSimpleName() + " at " + server, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw silent(server);
     }
   }
 
-  /** The call was aborted before there was an answer (see {@link ShortActivities}). */
+  /** The failure for a call that timed out waiting for a reply (see {@link ShortActivities}). */
   private static ApplicationFailure silent(String server) {
     return RefusalFailure.of(
         Refusal.of(RefusalCode.UNREACHABLE, server + " cannot be reached: it does not answer")
-            .next("Backstay tries again until it answers"));
+            .next("Backstay will retry until the server responds"),
+        new RefusalFailure.Unanswered(server, "it does not answer"));
   }
 
   /** A run that has lost its reservation always fails with the same code (rule K2). */
@@ -157,10 +155,11 @@ public final class ServerCalls {
       return RefusalFailure.of(
           new Refusal(
               RefusalCode.SUPERSEDED,
-              "another run has taken over the volume; this run ends and undoes nothing",
+              "another run has taken over the volume; this run is stopping without rolling"
+                  + " anything back",
               refusal.attempted(),
               "%s: %s %s".formatted(refusal.code().word(), refusal.message(), refusal.found()),
-              "backstay run list shows the other one"));
+              "to see the other run: backstay run list"));
     }
     Optional<Reservation> holder = refused.holder();
     return holder.isPresent()
@@ -168,11 +167,12 @@ public final class ServerCalls {
         : RefusalFailure.of(refusal);
   }
 
-  private static ApplicationFailure unreachable(String attempted, IOException e) {
+  private static ApplicationFailure unreachable(String server, String attempted, IOException e) {
     return RefusalFailure.of(
         Refusal.of(RefusalCode.UNREACHABLE, String.valueOf(e.getMessage()))
             .attempted(attempted)
-            .next("Backstay retries until the server is back"));
+            .next("Backstay will retry until the server is back"),
+        new RefusalFailure.Unanswered(server, UnreachableException.reasonOf(e)));
   }
 
   /** The newest available copy of the catalog (rule K1). */
@@ -180,7 +180,8 @@ public final class ServerCalls {
     try {
       return servers.catalog();
     } catch (IOException e) {
-      throw unreachable("read the catalog", e);
+      throw unreachable(
+          UnreachableException.serverOf(e).orElse("the catalog"), "read the catalog", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw silent("the catalog");
@@ -190,7 +191,7 @@ public final class ServerCalls {
   /**
    * The operator's permission for a run (rule U3); empty if there is none yet.
    *
-   * @param operation original run id, or an operation id that begins with it
+   * @param operation original run id, or an operation id that starts with it
    */
   Optional<Signed> grant(String operation) {
     Command find = new Command.FindGrant(Command.Start.runOf(operation));
@@ -201,30 +202,32 @@ public final class ServerCalls {
     return ask(catalogServer(), new Command.ListSchedules(), Reply.Schedules.class).schedules();
   }
 
-  /** The catalog's server name. */
   String catalogServer() {
     return catalog().servers(Role.CATALOG).stream()
         .map(ServerRecord::name)
         .findFirst()
         .orElseThrow(() ->
             RefusalFailure.of(
-                Refusal.of(RefusalCode.STARTING, "no catalog server is known yet")
+                Refusal.of(RefusalCode.STARTING, "no catalog server has been discovered yet")
                     .attempted("read the catalog")
-                    .next("backstay status shows the servers of the group")));
+                    .next("to see the group's servers: backstay status")));
   }
 
   /**
-   * The record of a volume. If the local copy of the catalog does not have it, the catalog itself
-   * is asked, because the copy may be old. Only then does it fail with {@code unknown-volume}, and
-   * lists the existing names (rule F3).
+   * Looks up a volume in the local copy of the catalog, which may be stale, and then in the catalog
+   * itself. If neither has it, fails with {@code unknown-volume} and lists the known volumes (rule
+   * F3).
    */
   public ProtectionRecord volume(String name) {
-    if (!Names.isPutAside(name)) return known(name);
+    if (!Names.isSetAside(name)) return known(name);
     try {
       return Recoverable.record(servers, name)
           .orElseGet(() -> known(Names.volumeOf(name)).named(name));
     } catch (IOException e) {
-      throw unreachable("find the record of " + name, e);
+      throw unreachable(
+          UnreachableException.serverOf(e).orElse("the catalog"),
+          "look up the record for " + name,
+          e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw silent("an archive");
@@ -244,9 +247,8 @@ public final class ServerCalls {
     }
     throw RefusalFailure.of(
         Refusal.of(RefusalCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(name))
-            .attempted("find the record of " + name)
-            .found(
-                names.isEmpty() ? "no volumes at all" : "volumes " + Names.some(List.copyOf(names)))
+            .attempted("look up the record for " + name)
+            .found(names.isEmpty() ? "no volumes" : "volumes " + Names.some(List.copyOf(names)))
             .next(
                 "to see all volumes: backstay volume list; to add one: backstay volume add"
                     + " --help"));
@@ -257,9 +259,9 @@ public final class ServerCalls {
       return Cbor.volume(signed);
     } catch (IOException e) {
       throw RefusalFailure.of(
-          Refusal.of(RefusalCode.OTHER, "the catalog's answer cannot be read")
+          Refusal.of(RefusalCode.OTHER, "the catalog's response cannot be parsed")
               .found(String.valueOf(e.getMessage()))
-              .next("compare the releases of worker and catalog"));
+              .next("check that the worker and the catalog run the same release"));
     }
   }
 }

@@ -13,18 +13,19 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
 /**
- * The common behaviour of activities that ask servers and have no heartbeat (rule K4).
+ * Common behaviour of activities that query servers and send no heartbeats (rule K4).
  *
- * <p><b>A server that stands still</b> would block them until Temporal ends them with a timeout
- * that does not name the server. They end a little earlier, with its name.
+ * <p><b>A hung server</b> would block such an activity until it times out, and Temporal's timeout
+ * error would not name the server. The activity therefore fails slightly earlier, with an error
+ * that does.
  *
- * <p><b>Attempts that fail</b> one after the other are reported to the run, at growing intervals,
- * so that its details show which server it waits for and since when.
+ * <p><b>Consecutive failed attempts</b> are reported to the run at growing intervals, so that the
+ * run's details show which server is unreachable, and since when.
  */
 public final class ShortActivities extends WorkerInterceptorBase {
   private static final Duration BEFORE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** The first report comes some seconds after the first failure. */
+  /** The first report comes a few seconds after the first failure. */
   private static final int TOLD_FROM_ATTEMPT = 4;
 
   private final Time time;
@@ -38,7 +39,6 @@ public final class ShortActivities extends WorkerInterceptorBase {
     return new Call(next);
   }
 
-  /** Whether to report this attempt: the fourth, eighth, sixteenth ... */
   static boolean isTold(int attempt) {
     return attempt >= TOLD_FROM_ATTEMPT && Integer.bitCount(attempt) == 1;
   }
@@ -93,10 +93,7 @@ public final class ShortActivities extends WorkerInterceptorBase {
     }
   }
 
-  /**
-   * Clears an interrupt that came at the last moment, so that it does not disturb the thread's next
-   * task.
-   */
+  /** Clears any late interrupt, so that it does not disturb the thread's next task. */
   private static void joined(Thread watching) {
     boolean over = false;
     while (!over) {
@@ -104,7 +101,7 @@ public final class ShortActivities extends WorkerInterceptorBase {
         watching.join();
         over = true;
       } catch (InterruptedException e) {
-        // The interrupt was meant for the call, which is over.
+        // The interrupt was meant for the call, which has finished.
       }
     }
     Thread.interrupted();

@@ -8,14 +8,15 @@ import io.temporal.client.WorkflowTargetOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sends signals from an activity to its own run. A signal that is lost does no harm. */
+/** Sends signals from an activity to its own run. A lost signal is harmless. */
 final class Signals {
   private static final Logger LOG = LoggerFactory.getLogger(Signals.class);
 
   private Signals() {}
 
   /**
-   * Uses a separate thread: if Temporal is away, it takes a minute, and the watching must continue.
+   * Uses a separate thread, because the call blocks for a minute if Temporal is unreachable, and
+   * the operation must still be watched.
    */
   static void send(ActivityExecutionContext context, Time time, String signal, Object argument) {
     WorkflowClient client = context.getWorkflowClient();
@@ -34,7 +35,7 @@ final class Signals {
                   .build())
           .signal(signal, argument);
     } catch (RuntimeException e) {
-      LOG.warn("could not send {} the signal {}: {}", info.getWorkflowId(), signal, e.toString());
+      LOG.warn("could not signal {} with {}: {}", info.getWorkflowId(), signal, e.toString());
     }
   }
 }

@@ -9,9 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports when an operation makes no progress, and when it continues: in the log, as the metric
- * {@code backstay.operation.stalls}, and to the workflow, which shows it in its details (rule K4).
- * There is no deadline: the operation is not stopped.
+ * Reports when an operation stalls and when it resumes. Reports go to the log, to the metric {@code
+ * backstay.operation.stalls} and to the workflow's details (rule K4). There is no deadline, so the
+ * operation is not stopped.
  */
 public final class StallAlarms {
   static final Duration STALLED_AFTER = Duration.ofMinutes(15);
@@ -54,7 +54,7 @@ public final class StallAlarms {
   }
 
   private static String text(OperationActivities.Order order, OperationProgress progress) {
-    return "%s of %s at %s has made no progress since %s, at %d of %d bytes%s"
+    return "%s of %s on %s has made no progress since %s (%d of %d bytes done)%s"
         .formatted(
             order.work().kind().word(),
             order.volume(),
@@ -62,6 +62,6 @@ public final class StallAlarms {
             progress.lastProgress(),
             progress.bytesDone(),
             progress.bytesTotal(),
-            progress.waiting() == null ? "" : "; it waits for " + progress.waiting());
+            progress.waiting() == null ? "" : "; it is waiting for " + progress.waiting());
   }
 }

@@ -5,7 +5,7 @@ import io.temporal.serviceclient.WorkflowServiceStubs;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks Temporal. */
+/** Implements {@link Holders} by querying Temporal. */
 public final class TemporalHolders implements Holders {
   private static final Logger LOG = LoggerFactory.getLogger(TemporalHolders.class);
 
@@ -25,7 +25,7 @@ public final class TemporalHolders implements Holders {
           .filter(run -> run.originalRunId().equals(originalRunId))
           .isPresent();
     } catch (StatusRuntimeException e) {
-      LOG.warn("cannot find out if {} is still running: {}", workflowId, e.getMessage());
+      LOG.warn("cannot determine whether {} is still running: {}", workflowId, e.getMessage());
       return true;
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Temporal activities. Most start an operation at one server, or attach to it, and watch it (rules
- * K2 to K4). Volume data never pass through them.
+ * Temporal activities. Most start or attach to an operation on one server and then watch it (rules
+ * K2 to K4). Volume data never passes through an activity.
  */
 package io.backstay.activity;

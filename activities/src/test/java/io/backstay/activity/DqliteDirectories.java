@@ -18,7 +18,7 @@ public record DqliteDirectories(Path parent) {
       Path.of(System.getProperty("backstay.root", ".."))
           .resolve("wire-protocol/src/test/resources/dqlite/node1");
 
-  /** New ones. */
+  /** Creates new directories. */
   public static DqliteDirectories in(Path parent) {
     DqliteDirectories made = new DqliteDirectories(parent);
     try {
@@ -58,7 +58,7 @@ public record DqliteDirectories(Path parent) {
         .toList();
   }
 
-  /** The names of all directories there. */
+  /** The names of all directories in the parent. */
   public List<String> names() {
     return Stream.of(parent.toFile().list()).sorted().toList();
   }

@@ -13,6 +13,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -34,7 +35,7 @@ import java.util.TreeSet;
 final class MemoryCatalog {
   private static final CatalogMark MARK = new CatalogMark(new History("0000000a", List.of()), 1);
 
-  /** No test here checks its signature. */
+  /** No test here checks this grant's signature. */
   private static final Signed GRANT =
       new Signed(
           Bytes.of(Base64.getDecoder().decode(MemoryServers.GRANT_IN_JSON)),
@@ -194,13 +195,13 @@ final class MemoryCatalog {
   }
 
   private Reply.CatalogRecords all() {
-    return new Reply.CatalogRecords(
+    return Brief.catalogRecords(
         MARK, "g", servers, records.values().stream().map(MemoryCatalog::sign).toList(), held());
   }
 
   CatalogView view(Instant confirmed) {
     Map<String, Signed> signed = new HashMap<>();
     records.forEach((volume, record) -> signed.put(volume, sign(record)));
-    return new CatalogView(MARK, "g", confirmed, servers, records, signed, held());
+    return Brief.catalogView(MARK, "g", confirmed, servers, records, signed, held());
   }
 }

@@ -3,7 +3,9 @@ package io.backstay.activity;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
+import io.backstay.model.Waiting;
 import io.backstay.model.WorkResult;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
 import java.time.Instant;
 import java.util.Optional;
@@ -18,7 +20,7 @@ final class MemoryOperation {
   Instant lastProgress;
   Optional<WorkResult> result = Optional.empty();
   Optional<Refusal> refusal = Optional.empty();
-  Optional<String> waiting = Optional.empty();
+  Optional<Waiting> waiting = Optional.empty();
 
   MemoryOperation(Command.Start start, long startedAt, Instant now) {
     this.start = start;
@@ -43,7 +45,7 @@ final class MemoryOperation {
   }
 
   OperationReport report(String server, long bytesTotal) {
-    return new OperationReport(
+    return Brief.operationReport(
         start.operation(),
         start.work().kind(),
         start.volume(),

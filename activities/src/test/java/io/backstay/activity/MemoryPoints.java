@@ -66,12 +66,12 @@ final class MemoryPoints {
         newest.gid(), true, bytes, newest.time(), Optional.empty(), 1.5);
   }
 
-  /** The missing points. */
+  /** Copies the points that are missing here. */
   void copy(String volume, MemoryPoints from) {
     for (Point point : from.of(volume)) if (!its(volume).contains(point)) add(volume, point);
   }
 
-  /** The point arrives after somebody has asked for it in vain. */
+  /** The point arrives only after a first request has failed to find it. */
   void send(String volume, Point point) {
     comingTo(volume).add(point);
   }
@@ -135,7 +135,7 @@ final class MemoryPoints {
         point.quietUntil());
   }
 
-  /** The volume has the same data as the point. */
+  /** The result of an in-place restore: the volume has the same data as the point. */
   static WorkResult inPlace(RestoreInPlace restore, long bytes) {
     return new WorkResult.SourceRestored(
         restore.gid().orElse(1L), Optional.empty(), Optional.empty(), bytes, 1.5, Optional.empty());

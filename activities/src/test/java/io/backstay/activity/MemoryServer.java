@@ -2,6 +2,7 @@ package io.backstay.activity;
 
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
+import io.backstay.model.Waiting;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Time;
 import io.backstay.wire.*;
@@ -19,15 +20,16 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * A storage, a proxy or an archive of {@link MemoryServers} with the ledger of rule K3. The same id
- * with the same work attaches; with other work it is refused. A lower epoch is fenced, a higher one
- * ends running operations. Completed operations are answered from the ledger.
+ * A storage, a proxy or an archive of {@link MemoryServers} with the ledger of rule K3. A command
+ * with a known id and the same work attaches to that operation; with different work it is refused.
+ * A lower epoch is fenced, a higher one ends running operations. Completed operations are answered
+ * from the ledger.
  */
 final class MemoryServer {
   /** Each request for the progress advances an operation by this many bytes. */
   static final long STEP_BYTES = 1 << 20;
 
-  /** End of the names of volumes that were cleared. */
+  /** Suffix of the names of cleared volumes. */
   static final String DELETED = "~2026-12-23";
 
   final ServerRecord record;
@@ -247,7 +249,8 @@ final class MemoryServer {
   private boolean waits(MemoryOperation operation) {
     operation.waiting =
         operation.start.work() instanceof Work.Backup backup && group.isDown(backup.archive())
-            ? Optional.of("%s: connection refused".formatted(backup.archive()))
+            ? Optional.of(
+                new Waiting(Optional.of(backup.archive()), operation.started, "connection refused"))
             : Optional.empty();
     return stuck || operation.waiting.isPresent();
   }
@@ -324,7 +327,7 @@ final class MemoryServer {
   private WorkResult backedUp(Work.Backup backup, MemoryOperation operation) {
     String volume = operation.start.volume();
     partial.remove(volume);
-    logs.computeIfPresent(volume, (_, its) -> its.givenUp().isPresent() ? null : its);
+    logs.computeIfPresent(volume, (_, value) -> value.givenUp().isPresent() ? null : value);
     MemoryServer archive = group.server(backup.archive());
     boolean logged = volumes.get(volume).kind() == VolumeKind.LOGGED;
     Point point = logged ? archive.sendImage(volume) : archive.addPoint(volume);
@@ -359,7 +362,7 @@ final class MemoryServer {
     return point;
   }
 
-  /** For a logged volume: time without writes after the point. */
+  /** Creates a point. For a logged volume, {@code quiet} is the time without writes after it. */
   Point cut(String volume, Instant at, boolean explicit, Optional<String> label, Duration quiet) {
     return new Point(
         points.nextGid(volume),
@@ -373,7 +376,7 @@ final class MemoryServer {
         Optional.of(at.plus(quiet)));
   }
 
-  /** For a logged volume: it becomes a point when its log has arrived, too (rule X4). */
+  /** The image of a logged volume becomes a point only when its log has also arrived (rule X4). */
   private Point sendImage(String volume) {
     Point point = cut(volume, time.now(), true, Optional.empty(), Duration.ZERO);
     points.send(volume, point);

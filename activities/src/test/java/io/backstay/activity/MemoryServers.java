@@ -22,8 +22,8 @@ import java.util.function.BiPredicate;
  */
 public final class MemoryServers implements Servers {
   /**
-   * An action of a test for a call, before it reaches the server or after the server has acted on
-   * it.
+   * A hook that a test runs on a call, either before the call reaches the server or after the
+   * server has acted on it.
    */
   public interface Interruption {
     /** Throwing {@link UnreachableException} loses the call, or its reply. */
@@ -32,12 +32,12 @@ public final class MemoryServers implements Servers {
 
   public static final String DEVICE = "/dev/vol";
 
-  /** How what an operator signed looks in JSON. */
+  /** An operator's signed grant as it appears in JSON. */
   public static final String GRANT_IN_JSON = "c2VjcmV0";
 
   public static final long DEVICE_BYTES = 8 * MemoryServer.STEP_BYTES;
 
-  /** For a volume that a test adds; its device has grown meanwhile. */
+  /** Size of a volume that a test adds; its device has grown since. */
   public static final long VOLUME_BYTES = 4 * MemoryServer.STEP_BYTES;
 
   /** Time between the points of a logged volume. */
@@ -74,7 +74,7 @@ public final class MemoryServers implements Servers {
     servers.get("s0").devices.put(DEVICE, DEVICE_BYTES);
   }
 
-  /** Original run ids of those that may destroy nothing any more. */
+  /** Original run ids of the runs that may no longer destroy data. */
   public synchronized Set<String> endedRuns() {
     return Set.copyOf(catalog.ended);
   }
@@ -84,7 +84,7 @@ public final class MemoryServers implements Servers {
     return Set.copyOf(catalog.withdrawn);
   }
 
-  /** Whether an operator approves each run that destroys data as soon as it begins. */
+  /** Whether an operator approves each run that destroys data as soon as it starts. */
   public synchronized void approve(boolean isApproving) {
     catalog.isApproving = isApproving;
   }
@@ -92,12 +92,20 @@ public final class MemoryServers implements Servers {
   /** Adds a volume with this number of points. */
   public synchronized void protect(String volume, int points) {
     protect(
-        new ProtectionRecord(
-            1, volume, VolumeKind.PLAIN, VOLUME_BYTES, DEVICE, "s0", List.of("a0"), "a0"));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(volume)
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(VOLUME_BYTES)
+            .device(DEVICE)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build());
     for (int i = 0; i < points; i++) server("a0").addPoint(volume);
   }
 
-  /** Adds a volume that was cleared and can be brought back (rule U13). */
+  /** Adds a volume that was cleared and can be recovered (rule U13). */
   public synchronized void protectDeleted(String volume) {
     protect(volume, 1);
     ProtectionRecord record = catalog.record(volume);
@@ -113,17 +121,18 @@ public final class MemoryServers implements Servers {
   public synchronized void protectLogged(String volume, int points) {
     LogPlan log = new LogPlan("/own/log", 1 << 30, 1 << 26, OnLogFull.BLOCK);
     protect(
-        new ProtectionRecord(
-            1,
-            volume,
-            VolumeKind.LOGGED,
-            VOLUME_BYTES,
-            DEVICE,
-            "s0",
-            List.of("a0"),
-            "a0",
-            Optional.of(log),
-            Optional.of(Shipping.by(List.of("p0")))));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(volume)
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(VOLUME_BYTES)
+            .device(DEVICE)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(Optional.of(log))
+            .shipping(Optional.of(Shipping.by(List.of("p0"))))
+            .build());
     MemoryServer archive = server("a0");
     for (int i = 0; i < points; i++) {
       Instant at = time.now().minus(BETWEEN_CUTS.multipliedBy(points - i));
@@ -136,12 +145,12 @@ public final class MemoryServers implements Servers {
     server("s0").logs.put(volume, facts);
   }
 
-  /** The log was full, and was discarded from that lsid on. A new backup begins a new session. */
+  /** The log overflowed and was discarded from this lsid on. A new backup starts a new session. */
   public synchronized void giveUpLog(String volume, long lsid, Instant at) {
     log(volume, logFacts(1, Optional.of(at), Optional.of(0L), Optional.of(lsid), null));
   }
 
-  /** The log was discarded before the archive had it, so the missing data never arrive. */
+  /** The log was discarded before the archive had it, so the missing data never arrives. */
   public synchronized void loseLog(String volume, Instant at) {
     giveUpLog(volume, 0, at);
     server("a0").points.lose(volume);
@@ -151,16 +160,16 @@ public final class MemoryServers implements Servers {
   public synchronized void closeGap(String volume) {
     Point end = server("a0").addPoint(volume);
     server("a0").points.lose(volume);
-    letGoOfLog(volume, end.gid());
+    releaseLog(volume, end.gid());
   }
 
-  /** A later session of the log has begun with that gid. */
+  /** Starts a later session of the log at this gid. */
   public synchronized void beginSession(String volume, int session, long firstGid) {
     log(volume, logFacts(session, Optional.empty(), Optional.of(firstGid), Optional.empty(), null));
   }
 
   /** The log up to that gid was sent and released. The archive has a chain, but no image. */
-  public synchronized void letGoOfLog(String volume, long gid) {
+  public synchronized void releaseLog(String volume, long gid) {
     Reply.ShippingFacts shipping =
         new Reply.ShippingFacts(
             Optional.of("p0"),
@@ -175,12 +184,12 @@ public final class MemoryServers implements Servers {
     chain(volume, false);
   }
 
-  /** Data that new points of the volume need are known to be damaged at the archive. */
+  /** Marks data that the volume's new points need as damaged at the archive. */
   public synchronized void damage(String volume, String found) {
     server("a0").damages.put(volume, found);
   }
 
-  /** The automatic schedule of a0 applies the volume's policy from then on. */
+  /** The automatic schedule of a0 applies the volume's policy from this time on. */
   public synchronized void retainFrom(String volume, Instant from) {
     var facts = new Reply.RetentionFacts(Optional.empty(), Optional.of(from), Optional.empty());
     server("a0").retentions.put(volume, facts);
@@ -256,17 +265,17 @@ public final class MemoryServers implements Servers {
     servers.values().forEach(server -> server.volumes.remove(volume));
   }
 
-  /** As if its disk had been lost, except for the volumes. */
+  /** Simulates the loss of the server's disk, but keeps its volumes. */
   public synchronized void forgetOperations(String server) {
     server(server).ledger.clear();
   }
 
-  /** The data of all volumes at that storage differ from those at the others. */
+  /** Makes the data of all volumes at this storage differ from the other storages. */
   public synchronized void makeDifferent(String storage) {
     server(storage).hash = new byte[] {1};
   }
 
-  /** Adds another volume, for tests that need two. */
+  /** Adds another archive, for tests that need two. */
   public synchronized void addArchive(String name) {
     add(name, Role.ARCHIVE);
   }
@@ -296,23 +305,23 @@ public final class MemoryServers implements Servers {
     down.remove(server);
   }
 
-  /** Operations make no progress and do not end until {@link #goOn}. */
+  /** Operations make no progress and do not finish until {@link #resume}. */
   public synchronized void holdStill() {
     servers.values().forEach(server -> server.stuck = true);
   }
 
-  public synchronized void goOn() {
+  public synchronized void resume() {
     servers.values().forEach(server -> server.stuck = false);
   }
 
-  /** All running operations end with this result, and their servers remember it. */
+  /** Fails all running operations with this refusal, which their servers record. */
   public synchronized void refuseOperations(Refusal why) {
     for (MemoryServer server : servers.values())
       for (MemoryOperation operation : server.ledger.values())
         if (operation.state == State.RUNNING) operation.refuse(why);
   }
 
-  /** Lets every running operation park, as if nobody had watched it for 30 minutes (rule K3). */
+  /** Parks every running operation, as if nobody had watched it for 30 minutes (rule K3). */
   public synchronized void park() {
     for (MemoryServer server : servers.values()) {
       for (MemoryOperation operation : server.ledger.values()) {
@@ -332,19 +341,19 @@ public final class MemoryServers implements Servers {
     this.refusal = with;
   }
 
-  /** Removes all actions for calls. */
+  /** Removes all call hooks. */
   public synchronized void undisturbed() {
     before = (_, _, _) -> {};
     after = (_, _, _) -> {};
     refused = (_, _) -> false;
   }
 
-  /** A reservation of another run. */
+  /** Adds a reservation held by another run. */
   public synchronized void reserved(Reservation reservation) {
     catalog.hold(reservation);
   }
 
-  /** Such as "s0 Start": one entry for each call that reached its server. */
+  /** One entry for each call that reached its server, such as "s0 Start". */
   public synchronized List<String> journal() {
     return List.copyOf(journal);
   }
@@ -365,12 +374,12 @@ public final class MemoryServers implements Servers {
     return server(server).volumes.containsKey(volume);
   }
 
-  /** From the record that the server uses; 0 if there is none. */
+  /** The size in the record that the server uses; 0 if there is none. */
   public synchronized long sizeAt(String server, String volume) {
     return recordAt(server, volume).map(ProtectionRecord::sizeBytes).orElse(0L);
   }
 
-  /** From the record that the server uses; 0 if there is none. */
+  /** The size in the record that the server uses; 0 if there is none. */
   public synchronized long versionAt(String server, String volume) {
     return recordAt(server, volume).map(ProtectionRecord::version).orElse(0L);
   }
@@ -384,7 +393,7 @@ public final class MemoryServers implements Servers {
     return server("a0").points.of(volume);
   }
 
-  /** The state of each operation of a server, by id, in the order of their start. */
+  /** The state of each operation of a server, by id, in the order in which they started. */
   public synchronized Map<String, State> operations(String server) {
     Map<String, State> states = new LinkedHashMap<>();
     server(server).ledger.forEach((id, operation) -> states.put(id, operation.state));
@@ -411,7 +420,7 @@ public final class MemoryServers implements Servers {
   @Override
   public Reply call(String server, Command command) throws UnreachableException {
     int call = numbered();
-    // Outside of the lock, because the action of a test may take some time.
+    // Outside the lock, because a test's hook may be slow.
     before().at(call, server, command);
     Reply reply = answered(server, command);
     after().at(call, server, command);

@@ -95,16 +95,16 @@ class OperationsTest {
     }
   }
 
-  /** The operation sent changes after a point that is damaged (rule P19). */
+  /** The operation sent changes relative to a damaged point (rule P19). */
   @Test
-  void aBackupWhoseBaseIsDamagedIsNoSuccess() {
+  void aBackupWithADamagedBaseFails() {
     servers.damage("vol0", "a0: point 1 is damaged");
     assertThatThrownBy(() -> operations.carryOut(BACKUP))
         .satisfies(thrown -> assertThat(failureOf(thrown).getType()).isEqualTo("corrupt"));
   }
 
   @Test
-  void shortWorkIsAskedForOftenAndLongWorkEverySecond() {
+  void shortWorkIsPolledOftenAndLongWorkEverySecond() {
     assertThat(OperationCalls.pollAfter(Duration.ZERO)).isEqualTo(Duration.ofMillis(50));
     assertThat(OperationCalls.pollAfter(Duration.ofSeconds(20))).isEqualTo(Duration.ofMillis(200));
     assertThat(OperationCalls.pollAfter(Duration.ofHours(3))).isEqualTo(Duration.ofSeconds(1));
@@ -112,7 +112,7 @@ class OperationsTest {
 
   /** Rule K3: if a server has lost its ledger entry, the operation is started again. */
   @Test
-  void anOperationThatItsServerForgotIsStartedAgain() {
+  void anOperationUnknownToItsServerIsRestarted() {
     servers.interrupt(
         (call, _, _) -> {
           if (call == 3) servers.forgetOperations("s0");
@@ -124,7 +124,7 @@ class OperationsTest {
 
   /** Rule K2. */
   @Test
-  void whateverSaysFencedIsCalledSuperseded() {
+  void everyFencedRefusalIsReportedAsSuperseded() {
     servers.refuse(
         (_, command) -> command instanceof Command.Start,
         Refusal.of(RefusalCode.FENCED, "epoch 1 is below 2"));
@@ -158,7 +158,7 @@ class OperationsTest {
   }
 
   @Test
-  void aCancelThatIsRefusedIsAFailure() {
+  void aRefusedCancelIsAFailure() {
     servers.refuse((_, _) -> true, Refusal.of(RefusalCode.NOT_AUTHORISED, "not you"));
     assertThatThrownBy(() -> operations.cancel(BACKUP))
         .asInstanceOf(type(ActivityFailure.class))
@@ -166,11 +166,11 @@ class OperationsTest {
   }
 
   /**
-   * Rule K4: the time without progress survives several attempts, because the heartbeat's details
-   * contain it.
+   * Rule K4: the time without progress carries over between attempts, because it is stored in the
+   * heartbeat details.
    */
   @Test
-  void anAlarmIsRaisedOnceHoweverManyAttemptsThereAre() {
+  void anAlarmIsRaisedOnceAcrossAllAttempts() {
     OperationProgress stalled =
         OperationProgress.none(BACKUP, time.now().minus(Duration.ofMinutes(16))).withAlarm(false);
     temporal.setHeartbeatDetails(stalled);

@@ -88,7 +88,7 @@ class PointsTest {
   }
 
   @Test
-  void aPointThatIsThereIsFoundAtOnce() {
+  void anExistingPointIsFoundImmediately() {
     servers.stop("a1");
     assertThat(points.awaitPoint(NEWEST)).isEqualTo("a0");
     assertThat(servers.journal()).containsExactly("a0 ListPoints", "a0 ListVolumes");
@@ -104,7 +104,7 @@ class PointsTest {
 
   /** For example a snapshot while the only image is lost. */
   @Test
-  void aPointThatCannotComeBecauseItsImageIsLostIsAFailure() {
+  void waitingForAPointFailsIfItsImageIsLost() {
     servers.chain("log0", false);
     servers.damage("log0", "a0 cannot read image 0");
     assertThat(failure(COMING).getType()).isEqualTo("corrupt");
@@ -112,7 +112,7 @@ class PointsTest {
 
   /** As long as one archive answers, the attempt does not fail. */
   @Test
-  void anArchiveThatIsAwayDoesNotEndTheAttemptWhileAnotherAnswers() {
+  void anUnreachableArchiveDoesNotEndTheAttemptWhileAnotherAnswers() {
     servers.stop("a1");
     servers.interrupt(
         (call, _, _) -> {
@@ -123,11 +123,12 @@ class PointsTest {
         .isEqualTo("a0");
     assertThat(beats)
         .isNotEmpty()
-        .allSatisfy(beat -> assertThat(beat.waiting()).isEqualTo("a1 or a0 to have gid 4 of log0"));
+        .allSatisfy(
+            beat -> assertThat(beat.waiting()).isEqualTo("a1 or a0 to receive gid 4 of log0"));
   }
 
   @Test
-  void archivesThatAreAllAwayEndTheAttemptForTemporalToRetry() {
+  void theAttemptFailsForRetryWhenAllArchivesAreUnreachable() {
     servers.stop("a0");
     ApplicationFailure failure = failure(COMING);
     assertThat(failure.isNonRetryable()).isFalse();
@@ -136,7 +137,7 @@ class PointsTest {
   }
 
   @Test
-  void aRefusalOfTheOnlyArchiveIsFinalUnlessItMayPass() {
+  void aRefusalByTheOnlyArchiveIsFinalUnlessItIsTransient() {
     servers.refuse((_, _) -> true, Refusal.of(RefusalCode.UNKNOWN_VOLUME, "no log0 here"));
     assertThat(failure(COMING).isNonRetryable()).isTrue();
     servers.refuse((_, _) -> true, Refusal.of(RefusalCode.STARTING, "not yet"));
@@ -147,7 +148,7 @@ class PointsTest {
 
   /** An archive that does not know the volume does not affect the other one. */
   @Test
-  void ofSeveralFailuresThatIsToldThatMayPass() {
+  void theTransientOneOfSeveralFailuresIsReported() {
     servers.stop("a0");
     servers.refuse(
         (server, command) -> server.equals("a1") && command instanceof Command.ListPoints,
@@ -165,7 +166,7 @@ class PointsTest {
 
   /** Rule L6. */
   @Test
-  void aPointWhoseLogWasGivenUpIsWaitedForNoLonger() {
+  void theWaitEndsWhenThePointsLogIsDiscarded() {
     servers.giveUpLog("log0", 700, FULL);
     ApplicationFailure failure = failure(COMING);
     assertThat(failure.isNonRetryable()).isTrue();
@@ -173,33 +174,33 @@ class PointsTest {
     assertThat(RefusalFailure.refusal(failure))
         .contains(
             Refusal.of(RefusalCode.NEVER_RESTORABLE, "gid 4 of log0 can never become restorable")
-                .attempted("wait until a0 can restore it")
+                .attempted("wait until a0 can restore the point")
                 .found(
-                    "the log from lsid 700 on was discarded at 2026-11-21T07:59:00Z, when it was full, and no proxy has it")
+                    "the log from lsid 700 on filled up and was discarded at 2026-11-21T07:59:00Z, and no proxy has a copy")
                 .next("backstay backup full log0"));
   }
 
   /** Rule M2. */
   @Test
-  void aPointOfASessionThatIsOverIsWaitedForNoLonger() {
+  void theWaitEndsWhenThePointsSessionHasEnded() {
     servers.beginSession("log0", 2, 9);
     assertThat(failure(COMING).getMessage())
-        .contains("the log of its session was discarded, and session 2 began with gid 9");
+        .contains("the log of the point's session was discarded, and session 2 began with gid 9");
   }
 
   /** Rule X1: the proxy's disk with the only copy of that log was lost. */
   @Test
-  void aPointWhoseLogWentWithAProxyIsWaitedForNoLonger() {
-    servers.letGoOfLog("log0", 4);
+  void theWaitEndsWhenThePointsLogIsLostWithAProxy() {
+    servers.releaseLog("log0", 4);
     servers.spool("log0", spool(0, Optional.of(1)));
     assertThat(failure(COMING).getMessage())
-        .contains("the log up to gid 4 was sent and then discarded, and no proxy has it");
+        .contains("the log up to gid 4 was sent and then discarded, and no proxy has a copy");
   }
 
-  /** Each of these servers may still send it. The last check finds it. */
+  /** Any of these servers may still send the point. The last check finds it. */
   @ParameterizedTest
   @MethodSource("stillComing")
-  void aPointThatMayStillComeIsWaitedFor(Consumer<MemoryServers> how) {
+  void theWaitContinuesWhileThePointMayStillArrive(Consumer<MemoryServers> how) {
     how.accept(servers);
     AtomicInteger asked = new AtomicInteger();
     servers.interrupt(
@@ -213,12 +214,12 @@ class PointsTest {
 
   static List<Consumer<MemoryServers>> stillComing() {
     Consumer<MemoryServers> givenUp = servers -> servers.giveUpLog("log0", 700, FULL);
-    Consumer<MemoryServers> letGo = servers -> servers.letGoOfLog("log0", 4);
+    Consumer<MemoryServers> release = servers -> servers.releaseLog("log0", 4);
     return List.of(
-        servers -> servers.letGoOfLog("log0", 3),
-        letGo.andThen(servers -> servers.chain("log0", true)),
-        letGo.andThen(servers -> servers.spool("log0", spool(1, Optional.of(1)))),
-        letGo.andThen(servers -> servers.stop("p0")),
+        servers -> servers.releaseLog("log0", 3),
+        release.andThen(servers -> servers.chain("log0", true)),
+        release.andThen(servers -> servers.spool("log0", spool(1, Optional.of(1)))),
+        release.andThen(servers -> servers.stop("p0")),
         servers -> servers.beginSession("log0", 1, 4),
         givenUp.andThen(servers -> servers.spool("log0", spool(1, Optional.empty()))),
         givenUp.andThen(servers -> servers.spool("log0", spool(0, Optional.of(1)))),
@@ -226,10 +227,11 @@ class PointsTest {
   }
 
   /**
-   * Data that arrive while the proxies are asked are found, because the archives are asked last.
+   * Data that arrives while the proxies are queried is found, because the archives are queried
+   * last.
    */
   @Test
-  void aPointThatArrivesWhileItsLogIsLookedForIsFound() {
+  void aPointThatArrivesDuringTheSearchForItsLogIsFound() {
     servers.giveUpLog("log0", 700, FULL);
     servers.interrupt(
         (_, _, _) -> {},

@@ -7,7 +7,7 @@ import io.backstay.twin.ManualTime;
 import java.time.Duration;
 import java.time.Instant;
 
-/** A time in which a second of sleep takes some milliseconds, and which a test can advance. */
+/** A clock on which a one-second sleep takes a few milliseconds, and which a test can advance. */
 public final class QuickTime extends OtherTime {
   private static final Duration REAL_SLEEP = Duration.ofMillis(5);
 

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
-/** Plans ask servers that may be away (rule R9). */
+/** Plans query servers that may be unreachable (rule R9). */
 class ServerCallsTest {
   private static final Reply.Volumes NOTHING = new Reply.Volumes(List.of());
 
@@ -36,7 +36,7 @@ class ServerCallsTest {
         }
       };
 
-  /** The call never waits for longer than a quarter of the time. */
+  /** Shortens every wait of the call to a quarter. */
   private static final Time IMPATIENT =
       new Time() {
         @Override
@@ -82,7 +82,7 @@ class ServerCallsTest {
       };
 
   @Test
-  void aServerThatStandsStillHidesNoOther() {
+  void aHungServerDoesNotHideTheOthers() {
     var answers =
         new ServerCalls(SERVERS, IMPATIENT)
             .askThoseThere(

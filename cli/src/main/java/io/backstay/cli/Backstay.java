@@ -1,63 +1,63 @@
 package io.backstay.cli;
 
-import io.backstay.administration.CheckCommand;
-import io.backstay.administration.DownCommand;
-import io.backstay.administration.KickCommand;
-import io.backstay.administration.KitCommands;
-import io.backstay.administration.LogCommand;
-import io.backstay.administration.OperatorCommands;
-import io.backstay.administration.StatusCommand;
-import io.backstay.administration.TargetCommands;
-import io.backstay.administration.TemporalCommand;
-import io.backstay.administration.UndeleteCommand;
-import io.backstay.administration.UpCommand;
-import io.backstay.administration.VolumeCommands;
-import io.backstay.command.Shell;
-import io.backstay.command.TypedCommand;
-import io.backstay.convert.ApplyWdiffCommand;
-import io.backstay.convert.ConvertCommands;
-import io.backstay.convert.MergeWdiffCommand;
-import io.backstay.demo.DemoCommand;
-import io.backstay.doctor.DoctorCommand;
-import io.backstay.doctor.RecoverCommands;
-import io.backstay.drill.DrillCommand;
-import io.backstay.drill.TestCommands;
-import io.backstay.file.FileCommands;
-import io.backstay.host.HostCommands;
-import io.backstay.host.InvitationLine;
-import io.backstay.host.JoinCommand;
-import io.backstay.inspect.InspectCommands;
-import io.backstay.manual.CompletionCommand;
-import io.backstay.manual.Defaults;
-import io.backstay.manual.ManualCommand;
+import io.backstay.cli.administration.CheckCommand;
+import io.backstay.cli.administration.DownCommand;
+import io.backstay.cli.administration.KickCommand;
+import io.backstay.cli.administration.KitCommands;
+import io.backstay.cli.administration.LogCommand;
+import io.backstay.cli.administration.OperatorCommands;
+import io.backstay.cli.administration.StatusCommand;
+import io.backstay.cli.administration.TargetCommands;
+import io.backstay.cli.administration.TemporalCommand;
+import io.backstay.cli.administration.UndeleteCommand;
+import io.backstay.cli.administration.UpCommand;
+import io.backstay.cli.administration.VolumeCommands;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.TypedCommand;
+import io.backstay.cli.convert.ApplyWdiffCommand;
+import io.backstay.cli.convert.ConvertCommands;
+import io.backstay.cli.convert.MergeWdiffCommand;
+import io.backstay.cli.demo.DemoCommand;
+import io.backstay.cli.doctor.DoctorCommand;
+import io.backstay.cli.doctor.RecoverCommands;
+import io.backstay.cli.drill.DrillCommand;
+import io.backstay.cli.drill.TestCommands;
+import io.backstay.cli.file.FileCommands;
+import io.backstay.cli.host.HostCommands;
+import io.backstay.cli.host.JoinCommand;
+import io.backstay.cli.inspect.InspectCommands;
+import io.backstay.cli.manual.CompletionCommand;
+import io.backstay.cli.manual.Defaults;
+import io.backstay.cli.manual.ManualCommand;
+import io.backstay.cli.notify.NotifyCommands;
+import io.backstay.cli.point.ApplyCommand;
+import io.backstay.cli.point.BackupCommands;
+import io.backstay.cli.point.ExportCommand;
+import io.backstay.cli.point.HealCommand;
+import io.backstay.cli.point.MergeCommand;
+import io.backstay.cli.point.PointCommands;
+import io.backstay.cli.point.PrimaryCommands;
+import io.backstay.cli.point.ReplicateCommand;
+import io.backstay.cli.point.RestoreCommand;
+import io.backstay.cli.point.RetainCommand;
+import io.backstay.cli.point.SnapshotCommands;
+import io.backstay.cli.point.SynchronizeCommand;
+import io.backstay.cli.point.VerifyCommand;
+import io.backstay.cli.process.LogSetup;
+import io.backstay.cli.process.ServerCommands;
+import io.backstay.cli.raft.RaftCommands;
+import io.backstay.cli.run.PolicyCommands;
+import io.backstay.cli.run.RunCommands;
+import io.backstay.cli.run.ScheduleCommands;
+import io.backstay.cli.terminal.HelpPage;
+import io.backstay.cli.terminal.OutputFormat;
+import io.backstay.cli.training.Training;
+import io.backstay.cli.vm.VmCommands;
+import io.backstay.client.connection.Failure;
+import io.backstay.host.group.Version;
+import io.backstay.host.join.InvitationLine;
 import io.backstay.net.NettyNetwork;
-import io.backstay.notify.NotifyCommands;
-import io.backstay.point.ApplyCommand;
-import io.backstay.point.BackupCommands;
-import io.backstay.point.ExportCommand;
-import io.backstay.point.HealCommand;
-import io.backstay.point.MergeCommand;
-import io.backstay.point.PointCommands;
-import io.backstay.point.PrimaryCommands;
-import io.backstay.point.ReplicateCommand;
-import io.backstay.point.RestoreCommand;
-import io.backstay.point.RetainCommand;
-import io.backstay.point.SnapshotCommands;
-import io.backstay.point.SynchronizeCommand;
-import io.backstay.point.VerifyCommand;
-import io.backstay.process.LogSetup;
-import io.backstay.process.ServerCommands;
-import io.backstay.raft.RaftCommands;
-import io.backstay.run.PolicyCommands;
-import io.backstay.run.RunCommands;
-import io.backstay.run.ScheduleCommands;
 import io.backstay.seam.Time;
-import io.backstay.terminal.Failure;
-import io.backstay.terminal.HelpPage;
-import io.backstay.terminal.OutputFormat;
-import io.backstay.terminal.Version;
-import io.backstay.training.Training;
-import io.backstay.vm.VmCommands;
 import io.backstay.worker.Runs;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -84,13 +84,13 @@ import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The main class. It puts together every server, the worker and the commands. */
+/** The main class. Wires up the servers, the worker and the commands. */
 @Command(
     name = "backstay",
-    description = "Continuous backup and disaster recovery of block volumes.",
+    description = "Continuous backup and disaster recovery for block volumes.",
     mixinStandardHelpOptions = true,
     scope = ScopeType.INHERIT,
-    versionProvider = Version.class,
+    versionProvider = Backstay.Release.class,
     synopsisSubcommandLabel = "COMMAND",
     footer = {
       "  backstay demo                         see it work, in about a minute",
@@ -101,15 +101,15 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "",
       "For developers, in the source directory: ./backstay test | simulate | bench | package",
       "",
-      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 partly done, 4 refused and",
+      "Exit codes: 0 done, 1 failed, 2 usage error, 3 partly done, 4 refused and",
       "nothing changed, 5 cancelled, 6 not found, 7 conflict, 8 server unreachable,",
-      "9 verification failed, 10 something is wrong, 12 not authorised,",
+      "9 verification failed, 10 problems found, 12 not authorised,",
       "13 no such point, 130 detached."
     })
 public final class Backstay implements Callable<Integer> {
   /**
-   * The first words of all commands, in the order in which help shows them; {@link #command} makes
-   * them. Those with a star ask servers at once, those with a plus ask Temporal.
+   * The top-level commands, in help order. See {@link #command}. A star marks commands that query
+   * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
       "up down host join* operator status* check* doctor* log* recover* volume* undelete*+ vm* backup+ snapshot+"
@@ -119,7 +119,7 @@ public final class Backstay implements Callable<Integer> {
 
   private static final List<String> WORDS = List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
 
-  /** Names that users of other programs may type, and our names for them. */
+  /** Maps command names that users know from other programs to our own. */
   private static final Map<String, String> OTHER_WORDS =
       Map.of(
           "backstay start", "backstay up",
@@ -155,7 +155,7 @@ public final class Backstay implements Callable<Integer> {
     // This command is started by the group or by systemd, not by a person.
     boolean isServer = word.equals("server") && has(args, "run", "supervise", "admit", "upkeep");
     if (!isServer && System.getenv("BACKSTAY_DEBUG") == null) LogSetup.off();
-    // Loading takes as long as the rest of a short command, so it runs in parallel.
+    // Preload classes in parallel, because loading them takes half of a short command's time.
     boolean asks = !isServer && !has(args, "-h", "--help", "-V", "--version");
     if (asks && does(word, '*')) Time.system().fork("preload", NettyNetwork::preload);
     if (asks && does(word, '+')) Time.system().fork("preload", Runs::preload);
@@ -175,8 +175,8 @@ public final class Backstay implements Callable<Integer> {
   }
 
   /**
-   * Returns the exit code, which is an error if the output could not be written: a script must not
-   * treat half a list as complete.
+   * Returns the command's exit code, or an error code if writing the output failed, so that a
+   * script does not mistake a partial list for a complete one.
    */
   private static int written(Shell shell, int exit, String... args) {
     if (!shell.out().checkError()) return exit;
@@ -189,12 +189,11 @@ public final class Backstay implements Callable<Integer> {
                 Failure.EXIT_FAILED,
                 "the output could not be written",
                 attempted(args),
-                "the command itself ended with exit code " + exit,
-                "see whether the disk of the output is full"));
+                "the command itself exited with code " + exit,
+                "check whether the output disk is full"));
     return exit == 0 ? Failure.EXIT_FAILED : exit;
   }
 
-  /** Applies the user's default options. */
   static int execute(Shell shell, Path defaults, String... args) {
     try {
       CommandLine line = commands(shell, args);
@@ -205,7 +204,6 @@ public final class Backstay implements Callable<Integer> {
     }
   }
 
-  /** Runs one command line and returns its exit code. */
   static int execute(Shell shell, String... args) {
     String[] typed = helpAsOption(args);
     return execute(shell, commands(shell, typed), typed);
@@ -227,25 +225,29 @@ public final class Backstay implements Callable<Integer> {
     line.setParameterExceptionHandler((wrong, given) -> usage(shell, wrong, given));
     line.setExecutionExceptionHandler((thrown, command, parsed) ->
         failed(shell, thrown, command.getCommandSpec().qualifiedName() + " --help", args));
-    return line.execute(args);
+    try {
+      return line.execute(args);
+    } finally {
+      shell.disconnect();
+    }
   }
 
-  /** A switch, because a map of 36 constructor references would delay each command by 50 ms. */
+  /** Uses a switch: a map of 36 constructor references would delay each command by 50 ms. */
   private static Object command(String word, Shell shell) {
     return switch (word) {
       case "up" -> new UpCommand().in(shell);
       case "down" -> new DownCommand().in(shell);
-      case "host" -> HostCommands.of(shell, Backstay::execute);
+      case "host" -> HostCommands.of(shell);
       case "operator" -> OperatorCommands.of(shell);
       case "join" -> new JoinCommand().in(shell);
       case "status" -> new StatusCommand().in(shell);
       case "check" -> new CheckCommand().in(shell);
       case "doctor" -> new DoctorCommand().in(shell);
       case "log" -> new LogCommand().in(shell);
-      case "recover" -> RecoverCommands.of(shell, Backstay::execute);
+      case "recover" -> RecoverCommands.of(shell);
       case "volume" -> VolumeCommands.of(shell);
       case "undelete" -> new UndeleteCommand().in(shell);
-      case "vm" -> VmCommands.of(shell, Backstay::execute);
+      case "vm" -> VmCommands.of(shell);
       case "backup" -> BackupCommands.of(shell);
       case "snapshot" -> SnapshotCommands.of(shell);
       case "point" -> PointCommands.of(shell);
@@ -283,7 +285,6 @@ public final class Backstay implements Callable<Integer> {
     };
   }
 
-  /** The whole tree of commands. */
   static CommandLine commands(Shell shell) {
     CommandLine all = new CommandLine(new Backstay(shell));
     for (String word : WORDS) all.addSubcommand(word, command(word, shell));
@@ -291,8 +292,8 @@ public final class Backstay implements Callable<Integer> {
   }
 
   /**
-   * Builds only the part of the command tree that the arguments need: describing all commands takes
-   * longer than running a short one.
+   * Builds only the part of the command tree that the arguments need, because building the whole
+   * tree takes longer than running a short command.
    */
   static CommandLine commands(Shell shell, String[] args) {
     String word = firstWord(args);
@@ -305,7 +306,6 @@ public final class Backstay implements Callable<Integer> {
     return !Collections.disjoint(List.of(args), List.of(options));
   }
 
-  /** The first argument that is neither an option nor the value of one. */
   private static String firstWord(String[] args) {
     return TypedCommand.words(List.of(args)).stream().findFirst().orElse("");
   }
@@ -324,8 +324,7 @@ public final class Backstay implements Callable<Integer> {
       paramLabel = "D",
       scope = ScopeType.INHERIT,
       description =
-          "Directory of the group on this machine. Default: BACKSTAY_DIR, or "
-              + "~/.local/share/backstay.")
+          "The group's directory on this host. Default: BACKSTAY_DIR, or ~/.local/share/backstay.")
   void directory(Path directory) {
     shell.directory(directory);
   }
@@ -337,7 +336,7 @@ public final class Backstay implements Callable<Integer> {
   }
 
   private static int usage(Shell shell, ParameterException wrong, String[] args) {
-    // Parsing may have failed before the option for the format.
+    // Parsing may have failed before it reached the output format option.
     List<String> words = Arrays.asList(args);
     for (OutputFormat format : List.of(OutputFormat.JSON, OutputFormat.JSONL)) {
       String name = format.name().toLowerCase(Locale.ROOT);
@@ -367,7 +366,7 @@ public final class Backstay implements Callable<Integer> {
         : choices(wrong.getMessage().replaceFirst("^Error: ", ""));
   }
 
-  /** Lists the values of an enum as people type them, without the second names in capitals. */
+  /** Lists the values of an enum as people type them, without the uppercase aliases. */
   private static String choices(String message) {
     Matcher list =
         Pattern.compile("expected one of \\[(.*)] \\(case-insensitive\\)").matcher(message);
@@ -380,7 +379,6 @@ public final class Backstay implements Callable<Integer> {
     return list.replaceFirst(Matcher.quoteReplacement("expected one of " + names));
   }
 
-  /** Suggests the most similar command or option. */
   private static String next(ParameterException wrong, String command) {
     String help = command + " --help";
     if (!(wrong instanceof UnmatchedArgumentException unmatched)) return help;
@@ -396,11 +394,11 @@ public final class Backstay implements Callable<Integer> {
     Set<String> commands = wrong.getCommandLine().getSubcommands().keySet();
     boolean isShort = !commands.isEmpty() && commands.size() <= COMMANDS_LISTED_MAX;
     return isShort
-        ? "%s: it has the commands %s".formatted(help, String.join(", ", commands))
+        ? "%s; available subcommands: %s".formatted(help, String.join(", ", commands))
         : help;
   }
 
-  /** Words that only consist of the same letters are not similar. */
+  /** Requires a common prefix: merely sharing letters does not make two words similar. */
   private static boolean beginsAlike(String near, String word) {
     int letters = Math.min(3, Math.min(near.length(), word.length()));
     return near.regionMatches(0, word, 0, letters);
@@ -416,11 +414,18 @@ public final class Backstay implements Callable<Integer> {
     return failure.exit();
   }
 
-  /** Quotes an argument so that it can be copied to a shell. */
+  /** Quotes the arguments so that they can be pasted into a shell. */
   private static String attempted(String[] args) {
     return Stream.of(args)
-        .map(arg -> InvitationLine.isOne(arg) ? "LINE" : arg) // it has a secret
+        .map(arg -> InvitationLine.isOne(arg) ? "LINE" : arg) // contains a secret
         .map(arg -> arg.matches("[\\w@%+=:,./~-]+") ? arg : "'" + arg.replace("'", "'\\''") + "'")
         .collect(Collectors.joining(" ", "backstay ", ""));
+  }
+
+  static final class Release implements CommandLine.IVersionProvider {
+    @Override
+    public String[] getVersion() {
+      return new String[] {Version.software()};
+    }
   }
 }

@@ -1,2 +1,2 @@
-/** The main class, which knows all commands. No other package uses this one. */
+/** The main class, which registers all commands. No other package depends on this one. */
 package io.backstay.cli;

@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.command.ServerPath;
-import io.backstay.command.Shell;
+import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.terminal.HelpPage;
 import io.backstay.seam.Time;
-import io.backstay.terminal.HelpPage;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -94,7 +94,7 @@ class CommandLineTest {
         "schedule add s --run backup --volumes * --every 1h --merge",
         "status -o xml"
       })
-  void aWrongUseOfTheCommandLineEndsWith2(String line) {
+  void aUsageErrorExitsWith2(String line) {
     assertThat(execute(line.split(" "))).isEqualTo(2);
     assertThat(out.size()).isZero();
     assertThat(err())
@@ -103,7 +103,7 @@ class CommandLineTest {
   }
 
   @Test
-  void whatWasAttemptedCanBeCopiedToAShell() {
+  void theAttemptedCommandCanBePastedIntoAShell() {
     assertThat(execute("export", "vol0", "--at", "2026-11-21 08:00", "--bogus")).isEqualTo(2);
     assertThat(err()).contains("backstay export vol0 --at '2026-11-21 08:00' --bogus");
   }
@@ -117,7 +117,7 @@ class CommandLineTest {
         "backup full -ojsonl",
         "backup full vol0 --bogus -o json"
       })
-  void aWrongUseIsToldInJsonIfJsonWasAskedFor(String line) throws IOException {
+  void aUsageErrorIsReportedInJsonIfJsonWasRequested(String line) throws IOException {
     assertThat(execute(line.split(" "))).isEqualTo(2);
     assertThat(error().path("code").asText()).isEqualTo("bad-input");
     assertThat(error().path("exit").asInt()).isEqualTo(2);
@@ -127,7 +127,7 @@ class CommandLineTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"status", "down", "volume list", "run list", "point list vol0", "export --list"})
-  void withoutAGroupInTheDirectoryCommandsEndWith6(String line) throws IOException {
+  void commandsExitWith6IfTheDirectoryHasNoGroup(String line) throws IOException {
     assertThat(execute((line + " -o json").split(" "))).isEqualTo(6);
     assertThat(error().path("code").asText()).isEqualTo("not-found");
     assertThat(error().path("next").asText()).contains("backstay up");
@@ -141,17 +141,17 @@ class CommandLineTest {
     "restore vol0 --to /x --overwrit,did you mean '--overwrite'",
     "frobnicate,backstay --help",
     "volume remove vol0,did you mean 'backstay volume clear'",
-    "backup vol0,'it has the commands full, hash'",
+    "backup vol0,'available subcommands: full, hash'",
     "schedule add s --run verify_,'one of snapshot, backup, backup-hash, replicate'",
     "volume set vol0,at least one of --proxy"
   })
-  void aWrongWordIsAnsweredWithTheNearest(String line, String words) {
+  void aMistypedWordGetsTheClosestSuggestion(String line, String words) {
     assertThat(execute(line.split(" "))).isEqualTo(2);
     assertThat(err()).contains(words);
   }
 
   @Test
-  void aRelativePathBeginsWhereTheCallerIs() {
+  void aRelativePathStartsAtTheCallersDirectory() {
     String here = Path.of("").toAbsolutePath().toString();
     ServerPath paths = new ServerPath();
     assertThat(paths.convert("./x.img")).isEqualTo(here + "/x.img");
@@ -162,7 +162,7 @@ class CommandLineTest {
 
   /** Exit code 2 would be an alarm about the backups. */
   @Test
-  void aCheckThatCannotFindOutEndsWith3AndSaysWhy() {
+  void anInconclusiveCheckExitsWith3AndSaysWhy() {
     assertThat(execute("check")).isEqualTo(3);
     assertThat(out.toString(StandardCharsets.UTF_8))
         .startsWith("UNKNOWN: group: there is no group here");
@@ -172,14 +172,13 @@ class CommandLineTest {
   }
 
   @Test
-  void helpBreaksNoExampleAndNoSentence() {
+  void helpDoesNotBreakExamplesOrSentences() {
     assertThat(execute("restore", "--help")).isZero();
     assertThat(execute("--help")).isZero();
     String help = out.toString(StandardCharsets.UTF_8);
     assertThat(help)
         .contains("--max-gap 1h --to n0:/dev/vg/lv0 --overwrite\n")
-        .contains("  restore      Restore a volume, as it was at a point, to a file or block\n")
-        .contains("               device.\n");
+        .containsPattern("\n  heal +Find damaged [^\n]+\n {15}\\w");
   }
 
   @Test
@@ -193,7 +192,7 @@ class CommandLineTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"restore --help", "help restore"})
-  void helpGoesToStdoutAndEndsWith0(String line) {
+  void helpGoesToStdoutAndExitsWith0(String line) {
     assertThat(execute(line.split(" "))).isZero();
     assertThat(out.toString(StandardCharsets.UTF_8)).contains("Usage: backstay restore");
     assertThat(err.size()).isZero();

@@ -1,6 +1,6 @@
 package io.backstay.cli;
 
-import io.backstay.harness.Answer;
+import io.backstay.cli.harness.Answer;
 import java.nio.file.Path;
 
 /** Runs command lines in the process of the tests, with the same code as the executable. */
@@ -8,9 +8,9 @@ public final class CommandLines {
   private CommandLines() {}
 
   /**
-   * Runs a command to its end, as in a shell without a terminal.
+   * Runs a command to completion, as in a shell without a terminal.
    *
-   * @param group the directory that it works in, unless it names another
+   * @param group the directory that the command works in, unless it names another
    */
   public static Answer run(Path group, String... arguments) {
     return new LiveGroup(group).run(arguments);

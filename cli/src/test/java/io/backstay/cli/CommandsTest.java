@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.command.GroupConnection;
-import io.backstay.group.GroupFile;
-import io.backstay.group.Launch;
+import io.backstay.cli.terminal.Schema;
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Launch;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.Time;
-import io.backstay.terminal.Schema;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.AddVolume;
@@ -69,7 +69,7 @@ class CommandsTest {
 
   @Test
   @Order(1)
-  void aVolumeIsPutUnderProtection() {
+  void aVolumeIsAdded() {
     JsonNode added =
         group
             .backstay("volume", "add", "vol0", "--kind", "plain", "--device", source.toString())
@@ -109,7 +109,7 @@ class CommandsTest {
 
   @Test
   @Order(2)
-  void anotherOperatorGivesCommandsFromADirectoryWithoutServers() {
+  void anotherOperatorRunsCommandsFromADirectoryWithoutServers() {
     Path alice = directory.resolve("alice");
     group.backstay("operator", "add", "alice", "--to", alice.toString()).fitting("operator-add");
     LiveGroup hers = new LiveGroup(alice);
@@ -122,7 +122,7 @@ class CommandsTest {
 
   @Test
   @Order(2)
-  void whatIsNotThereIsNotFound() {
+  void missingObjectsAreReportedAsNotFound() {
     assertThat(group.backstay("point", "list", "nothing").exit()).isEqualTo(6);
     assertThat(group.backstay("volume", "show", "nothing").exit()).isEqualTo(6);
     assertThat(group.backstay("run", "show", "full-backup/nothing").exit()).isEqualTo(6);
@@ -138,7 +138,7 @@ class CommandsTest {
 
   @Test
   @Order(3)
-  void aDetachedBackupIsSeenRefusesAnotherInputAndIsCancelled() {
+  void aDetachedBackupIsListedRefusesOtherInputAndCanBeCancelled() {
     JsonNode detached =
         group
             .backstay("backup", "full", "vol0", "--rate-limit", "2MiB/s", "--detach")
@@ -173,7 +173,7 @@ class CommandsTest {
 
   @Test
   @Order(4)
-  void ctrlCDetachesAndTheRunGoesOn() throws Exception {
+  void ctrlCDetachesAndTheRunContinues() throws Exception {
     // Background jobs of a shell, and their child processes, ignore Ctrl-C.
     List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
     command.addAll(Launch.asThisProcess().backstay());
@@ -203,7 +203,7 @@ class CommandsTest {
 
   @Test
   @Order(5)
-  void aBackupMakesAPoint() {
+  void aBackupCreatesAPoint() {
     JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
     JsonNode points = group.backstay("point", "list", "vol0").fitting("point-list");
     assertThat(points).hasSize(1);
@@ -284,7 +284,7 @@ class CommandsTest {
 
   @Test
   @Order(8)
-  void anOlderPointIsDeletedAndTheNewestIsNot() {
+  void anOlderPointCanBeDeletedButNotTheNewest() {
     JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
     long newest = backup.path("gid").asLong();
     JsonNode removal =
@@ -319,7 +319,7 @@ class CommandsTest {
   /** Rule L10. */
   @Test
   @Order(9)
-  void whatNeedsALogIsRefusedForAPlainVolume() {
+  void commandsThatNeedALogAreRefusedForAPlainVolume() {
     for (String line : List.of("snapshot take vol0", "snapshot enable vol0 --gid 1", "kick vol0")) {
       LiveGroup.Ran refused = group.backstay(line.split(" "));
       assertThat(refused.exit()).as(line).isEqualTo(4);
@@ -334,7 +334,7 @@ class CommandsTest {
     String add = "policy add disks --volumes disk* --every 1h --keep 14d,12m";
     group.backstay(add.split(" ")).fitting("schedule-change");
     assertThat(group.backstay(add.split(" ")).exit()).as("it exists").isEqualTo(4);
-    // Otherwise they would start runs of their own if the test ran at a full hour.
+    // Pause them, or they would start runs if the test ran on the hour.
     for (String schedule : List.of("disks", "disks-keep"))
       group.backstay("schedule", "pause", schedule).fitting("schedule-change");
     Path disk = directory.resolve("disk1.img");
@@ -357,7 +357,7 @@ class CommandsTest {
     assertThat(group.backstay("policy", "remove", "disks").exit()).isEqualTo(6);
     assertThat(group.backstay("retain", "disk1").exit()).as("no policy any more").isEqualTo(4);
 
-    // Rule G4: a policy of its own needs no second command, and gets only one schedule.
+    // Rule G4: a volume's own policy needs no second command, and gets only one schedule.
     for (String days : List.of("14", "7")) {
       JsonNode set =
           group.backstay("retain", "set", "disk1", "--keep-daily", days).fitting("retain-set");
@@ -395,10 +395,10 @@ class CommandsTest {
     group.backstay("volume", "clear", "many1", "--yes").fitting("volume-clear");
   }
 
-  /** Rule V7: a later volume with this name does not inherit them. */
+  /** Rule V7: a later volume with the same name does not inherit the hooks. */
   @Test
   @Order(9)
-  void commandsAroundBackupsGoWithTheirVolume() throws Exception {
+  void backupHooksAreRemovedWithTheirVolume() throws Exception {
     Path disk = Files.write(directory.resolve("db.img"), new byte[1 << 20]);
     String[] add = ("volume add db --kind plain --device " + disk).split(" ");
     group.backstay(add).fitting("volume-add");
@@ -411,10 +411,10 @@ class CommandsTest {
     group.backstay("volume", "clear", "db", "--yes").fitting("volume-clear");
   }
 
-  /** Rule U2: a worker that somebody has stolen cannot make servers use other files. */
+  /** Rule U2: a compromised worker cannot make servers use other files. */
   @Test
   @Order(9)
-  void aNewPathThatIsGivenInTemporalWaitsForAnOperator() throws Exception {
+  void aNewPathGivenInTemporalWaitsForAnOperator() throws Exception {
     Path file = directory.resolve("strange.img");
     writeRandom(file);
     startInTemporal(new AddVolume.Input("strange", VolumeKind.PLAIN, file.toString(), null, null));
@@ -424,7 +424,7 @@ class CommandsTest {
     group.backstay("volume", "clear", "strange", "--yes").fitting("volume-clear");
 
     Path elsewhere = directory.resolve("elsewhere.img");
-    RunInput restore =
+    RunInput<?> restore =
         new Restore.Input(
             "vol0", null, null, null, null, elsewhere.toString(), null, null, null, null);
     startInTemporal(restore);
@@ -441,8 +441,8 @@ class CommandsTest {
     return group.backstay("run", "show", run).fitting("run-show").toString();
   }
 
-  /** As from the web UI: without an approval. */
-  private void startInTemporal(RunInput input) throws Exception {
+  /** Starts a run as the web UI does, without an approval. */
+  private void startInTemporal(RunInput<?> input) throws Exception {
     try (GroupConnection connection = new GroupConnection(group.layout(), Time.system())) {
       connection.runs(GroupFile.read(group.layout())).start(input);
     }
@@ -462,7 +462,7 @@ class CommandsTest {
 
   @Test
   @Order(10)
-  void withoutTemporalTheServersTellWhatTheyDid() throws Exception {
+  void serversReportTheirOperationsWithoutTemporal() throws Exception {
     group.kill("supervisor");
     group.kill("temporal");
     LiveGroup.Ran list = group.backstay("run", "list", "--volume", "vol0");
@@ -476,7 +476,7 @@ class CommandsTest {
 
   @Test
   @Order(11)
-  void aVolumeIsClearedOnlyIfThatIsMeant() throws Exception {
+  void clearingAVolumeNeedsApproval() throws Exception {
     assertThat(group.backstay("volume", "clear", "vol0").exit()).as("rule K5").isEqualTo(12);
     assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
         .as("nothing waits")
@@ -496,7 +496,7 @@ class CommandsTest {
   /** Rule U13. */
   @Test
   @Order(12)
-  void aVolumeThatWasClearedByMistakeComesBack() throws Exception {
+  void aVolumeClearedByMistakeCanBeRecovered() throws Exception {
     JsonNode kept = group.backstay("undelete").fitting("undelete-list").path(0);
     assertThat(kept.path("volume").asText()).isEqualTo("vol0");
     assertThat(group.status().path("deleted").path(0)).isEqualTo(kept);
@@ -513,5 +513,36 @@ class CommandsTest {
     assertThat(points("vol0")).isPositive();
     group.backstay("backup", "hash", "vol0").fitting("backup-hash");
     assertThat(group.backstay("undelete", "vol0").exit()).as("nothing is left").isEqualTo(6);
+  }
+
+  /** Compiles and runs the program in the manual's section on the Java API. */
+  @Test
+  @Order(13)
+  void theExampleOfTheJavaApiRuns() throws Exception {
+    String manual =
+        Files.readString(Path.of(System.getProperty("backstay.root"), "docs/scripting.md"));
+    Path program = directory.resolve("Backup.java");
+    Files.writeString(program, manual.split("```java\n")[1].split("```")[0]);
+    Path disk = Files.write(directory.resolve("api.img"), new byte[1 << 20]);
+    group.succeed("volume", "add", "api", "--kind", "plain", "--device", disk.toString());
+    Path out = directory.resolve("api.out");
+
+    Process java =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin/java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty(
+                    "surefire.test.class.path", System.getProperty("java.class.path")),
+                program.toString(),
+                group.directory().toString(),
+                "api")
+            .redirectErrorStream(true)
+            .redirectOutput(out.toFile())
+            .start();
+
+    int exit = java.waitFor();
+    assertThat(Files.readString(out)).contains("gid 0: 1048576 bytes read", "api: full backups");
+    assertThat(exit).isZero();
   }
 }

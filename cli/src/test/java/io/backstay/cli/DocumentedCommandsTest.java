@@ -2,7 +2,7 @@ package io.backstay.cli;
 
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.backstay.command.Shell;
+import io.backstay.cli.command.Shell;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +25,7 @@ class DocumentedCommandsTest {
       Pattern.compile(" *(?:\\$ )?(?:\\./)?backstay ([^#]*)(?:#.*)?");
   private static final Pattern WORD = Pattern.compile("'[^']*'|\\S+");
 
-  /** Signs of a synopsis, which is not a real command. */
+  /** Characters that mark a synopsis rather than a real command. */
   private static final Pattern SYNOPSIS = Pattern.compile("[\\[|]| {2}|\\bNAME\\b|\\b[A-Z]\\b");
 
   /** Commands of the launcher itself. */
@@ -58,7 +58,7 @@ class DocumentedCommandsTest {
 
   @ParameterizedTest
   @MethodSource("commands")
-  void itCanBeTypedAsItStandsThere(String line) {
+  void theCommandCanBeTypedAsDocumented(String line) {
     String[] words =
         WORD.matcher(line)
             .results()

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.terminal.Schema;
+import io.backstay.cli.terminal.Schema;
 import io.backstay.wire.Cbor;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.PackBuilder;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** Inspects files that walb-tools made, undamaged and damaged. */
 class InspectTest extends OfflineCommands {
   @Test
-  void aWholeWlogIsToldInWordsOfWalb() throws IOException {
+  void anIntactWlogIsShownInWalbTerms() throws IOException {
     JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", walb("hand.wlog").toString());
     JsonNode wlog = shown.path("wlogs").path(0);
     assertThat(wlog.path("uuid").asText()).isEqualTo("000102030405060708090a0b0c0d0e0f");
@@ -33,7 +33,7 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void recordsAreShownWhenAskedFor() throws IOException {
+  void recordsAreShownOnRequest() throws IOException {
     String file = walb("s512.wlog").toString();
     JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", "--records", file);
     assertThat(shown.path("packs")).hasSize(7);
@@ -51,14 +51,14 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void stdinMayBeTheWlogAndSeveralMayFollow() throws IOException {
+  void severalWlogsCanBeReadFromStdin() throws IOException {
     stdin = Files.readAllBytes(walb("r4096.wlog"));
     JsonNode shown = json(0, "inspect-wlog", "inspect", "wlog", "-");
     assertThat(shown.path("findings")).isEmpty();
   }
 
   @Test
-  void damageIsToldWithItsPlaceAndEndsWith10() throws IOException {
+  void damageIsReportedWithItsPositionAndExitsWith10() throws IOException {
     byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
     bytes[4096 + 512]++;
     Path damaged = Files.write(directory.resolve("damaged.wlog"), bytes);
@@ -74,7 +74,7 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void aWlogThatBreaksOffIsAFinding() throws IOException {
+  void aTruncatedWlogIsAFinding() throws IOException {
     byte[] bytes = Files.readAllBytes(walb("s512.wlog"));
     Path cut = Files.write(directory.resolve("cut.wlog"), Arrays.copyOf(bytes, 7000));
     JsonNode shown = json(10, "inspect-wlog", "inspect", "wlog", cut.toString());
@@ -82,12 +82,12 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void whatIsNoWlogOrNoLogDeviceEndsWith1AndWhatIsNotThereWith6() throws IOException {
+  void anInvalidFileExitsWith1AndAMissingFileWith6() throws IOException {
     String image = walb("ldev512.img").toString();
     assertThat(execute("inspect", "wlog", image)).isEqualTo(1);
-    assertThat(err()).contains("the file does not have this format", "not a wlog: ");
+    assertThat(err()).contains("the file is not in the expected format", "not a wlog: ");
     assertThat(execute("inspect", "log-device", walb("s512.wlog").toString())).isEqualTo(1);
-    assertThat(err()).contains("no log device: ");
+    assertThat(err()).contains("not a log device: ");
     Path small = Files.write(directory.resolve("small"), new byte[100]);
     assertThat(execute("inspect", "log-device", small.toString())).isEqualTo(1);
     assertThat(execute("inspect", "wlog", directory.resolve("none").toString())).isEqualTo(6);
@@ -95,7 +95,7 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void aLogDeviceOfWalbIsShown() throws IOException {
+  void aWalbLogDeviceIsShown() throws IOException {
     String image = walb("ldev512.img").toString();
     JsonNode shown = json(0, "inspect-log-device", "inspect", "log-device", image, "--records");
     assertThat(shown.path("super").path("name").asText()).isEqualTo("smpl");
@@ -123,7 +123,7 @@ class InspectTest extends OfflineCommands {
     shown = json(10, "inspect-log-device", "inspect", "log-device", second.toString());
     assertThat(shown.path("super").path("place").asText()).isEqualTo("second");
     assertThat(shown.path("findings").path(0).path("found").asText())
-        .startsWith("first super sector: checksum");
+        .startsWith("first super sector: super sector checksum mismatch");
     assertThat(shown.path("totals").path("discard").asLong()).isOne();
   }
 
@@ -137,7 +137,7 @@ class InspectTest extends OfflineCommands {
   }
 
   @Test
-  void aLogThatEndsBelowWrittenIsAFinding() throws IOException {
+  void aLogThatEndsBeforeTheWrittenLsidIsAFinding() throws IOException {
     byte[] image = deviceOfOurs();
     image[3 * 4096 + 30]++;
     Path broken = Files.write(directory.resolve("broken"), image);

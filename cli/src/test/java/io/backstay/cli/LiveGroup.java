@@ -3,15 +3,16 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.command.Shell;
-import io.backstay.command.TypedCommand;
-import io.backstay.group.Launch;
-import io.backstay.harness.Answer;
-import io.backstay.harness.ScratchGroup;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.TypedCommand;
+import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.ScratchGroup;
+import io.backstay.cli.terminal.Schema;
+import io.backstay.host.group.Launch;
+import io.backstay.host.supervisor.Group;
+import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
-import io.backstay.supervisor.Group;
-import io.backstay.terminal.Schema;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,8 +27,8 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Assumptions;
 
 /**
- * A group of real processes in a directory of a test. If a command fails that must succeed, the
- * test fails with the logs of all servers.
+ * A group of real processes in a test's directory. If a command fails unexpectedly, the test fails
+ * and shows the logs of all servers.
  */
 public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   private static final Duration WAIT_MAX = Duration.ofMinutes(4);
@@ -61,7 +62,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     return launched(directory, Map.of(), more);
   }
 
-  /** The same, with more variables for the processes of the group. */
+  /** The same, with extra environment variables for the group's processes. */
   public static LiveGroup launched(Path directory, Map<String, String> variables, String... more)
       throws IOException, InterruptedException {
     requireTemporal();
@@ -125,7 +126,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     }
   }
 
-  /** A command in a process of its own. */
+  /** A command running in its own process. */
   public record Running(String line, Process process, Path out, Path err) {
     public Ran await() throws IOException, InterruptedException {
       if (!process.waitFor(WAIT_MAX.toSeconds(), TimeUnit.SECONDS)) {
@@ -199,7 +200,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     await(what, WAIT_MAX, ASK_EVERY, condition);
   }
 
-  /** For work that takes minutes, and that frequent questions would slow down. */
+  /** For work that takes minutes and that frequent polling would slow down. */
   public static void awaitLong(String what, BooleanSupplier condition) {
     await(what, Duration.ofMinutes(30), Duration.ofSeconds(2), condition);
   }
@@ -260,5 +261,12 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     group().kill();
+  }
+
+  /** Like {@link #kill}, but waits until the replacement process is running. */
+  public void killAndAwaitNext(String server) throws InterruptedException {
+    ProcessIdentity dead = kill(server);
+    while (process(server).filter(next -> !next.equals(dead)).isEmpty())
+      time().sleep(Duration.ofMillis(20));
   }
 }

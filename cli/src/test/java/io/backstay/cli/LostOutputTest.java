@@ -2,7 +2,7 @@ package io.backstay.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.group.Launch;
+import io.backstay.host.group.Launch;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +34,7 @@ class LostOutputTest {
   }
 
   @Test
-  void aReaderThatHasSeenEnoughGetsNoMessage() throws Exception {
+  void aClosedPipeCausesNoErrorMessage() throws Exception {
     Ran ran = backstay("completion | head -c 1");
     assertThat(ran.exit()).isEqualTo(141);
     assertThat(ran.err()).isEmpty();

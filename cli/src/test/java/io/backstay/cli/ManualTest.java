@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.backstay.command.Shell;
+import io.backstay.cli.command.Shell;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
@@ -88,13 +88,13 @@ class ManualTest {
   }
 
   @Test
-  void whatTheFileSaysHoldsUnlessTheCommandLineSaysOtherwise() throws IOException {
+  void theCommandLineOverridesTheDefaultsFile() throws IOException {
     String error = ran("output=json\n", 6, "volume", "list");
     assertThat(Cbor.json().readTree(error).path("error").path("code").asText())
         .isEqualTo("not-found");
     assertThat(ran("output=json\n", 6, "volume", "list", "-o", "text")).startsWith("backstay: ");
     assertThat(ran("backstay.restore.rate-limit=fast\n", 2, "restore", "vol0", "--to", "/x"))
-        .contains("not a rate limit");
+        .contains("not a valid rate limit");
     assertThat(ran("backstay.restore.rate-limit=fast\n", 6, "verify", "vol0"))
         .doesNotContain("rate limit");
   }
@@ -103,16 +103,16 @@ class ManualTest {
   @CsvSource({
     "outputt=json,no command has the option 'outputt'",
     "backstay.volume.list.output=json,no command has the option",
-    "yes=true,must be given each time",
-    "backstay.restore.overwrite=true,must be given each time"
+    "yes=true,cannot be set as a default",
+    "backstay.restore.overwrite=true,cannot be set as a default"
   })
-  void whatCannotBeADefaultIsRefused(String line, String words) throws IOException {
+  void optionsThatCannotHaveADefaultAreRefused(String line, String words) throws IOException {
     assertThat(ran(line, 2, "volume", "list")).contains(words, "defaults.properties");
   }
 
-  /** With sudo, HOME may be that of an ordinary user. */
+  /** With sudo, HOME may belong to an ordinary user. */
   @Test
-  void anotherUserDoesNotChooseTheOptions() throws IOException {
+  void anotherUserCannotSetTheDefaultOptions() throws IOException {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     Path file = Files.writeString(directory.resolve("theirs"), "output=json\n");
     Files.setAttribute(file, "unix:uid", 61184);

@@ -3,11 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.backstay.command.Shell;
+import io.backstay.cli.command.Shell;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.VolumeDiagnosis;
-import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
@@ -17,6 +16,7 @@ import io.backstay.recovery.Copy;
 import io.backstay.recovery.Evidence;
 import io.backstay.recovery.Way;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -36,20 +36,21 @@ class NamedCommandsTest {
 
   private static ProtectionRecord record(VolumeKind kind) {
     boolean isLogged = kind == VolumeKind.LOGGED;
-    return new ProtectionRecord(
-        1,
-        "vol0",
-        kind,
-        4096,
-        "/dev/x",
-        "s0",
-        ARCHIVES,
-        "a0",
-        isLogged ? Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26)) : Optional.empty(),
-        isLogged ? Optional.of(Shipping.by(List.of("p0"))) : Optional.empty());
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(kind)
+        .sizeBytes(4096)
+        .device("/dev/x")
+        .storage("s0")
+        .archives(ARCHIVES)
+        .primary("a0")
+        .log(isLogged ? Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)) : Optional.empty())
+        .shipping(isLogged ? Optional.of(Shipping.by(List.of("p0"))) : Optional.empty())
+        .build();
   }
 
-  /** Covers every remedy for every copy, with and without an answer of the server. */
+  /** Covers every remedy for every copy, with the server reachable and unreachable. */
   private static Set<String> commands() {
     Set<String> commands = new TreeSet<>();
     for (VolumeKind kind : VolumeKind.values())
@@ -78,7 +79,7 @@ class NamedCommandsTest {
   }
 
   @Test
-  void eachCanBeTypedAsItStandsThere() {
+  void eachCommandCanBeTypedAsWritten() {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
         new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());

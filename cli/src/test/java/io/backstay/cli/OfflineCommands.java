@@ -3,9 +3,9 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.command.Shell;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.terminal.Schema;
 import io.backstay.seam.Time;
-import io.backstay.terminal.Schema;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -55,7 +55,7 @@ abstract class OfflineCommands {
     return err.toString(StandardCharsets.UTF_8);
   }
 
-  /** A file that walb made. The README next to the files says where they come from. */
+  /** A file that walb made. The README next to the files describes their origin. */
   static Path walb(String name) {
     return Path.of(System.getProperty("backstay.root", ".."))
         .resolve("wire-protocol/src/test/resources/walb")

@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.group.Launch;
-import io.backstay.group.Layout;
+import io.backstay.host.group.Launch;
+import io.backstay.host.group.Layout;
+import io.backstay.host.supervisor.Group;
 import io.backstay.seam.Time;
-import io.backstay.supervisor.Group;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
@@ -27,9 +27,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
 /**
- * Rule K8 as an ordinary user. If the tests themselves run as an ordinary user, all of them show
- * that. The commands here start without the launcher's cache of classes. With another group on the
- * same two processors, they would start too slowly, so this test runs alone.
+ * Rule K8 as an ordinary user. If the whole suite runs as an ordinary user, every test covers this.
+ * The commands here start without the launcher's class cache. They would start too slowly with
+ * another group on the same two processors, so this test runs alone.
  */
 @Isolated
 @Slow
@@ -134,7 +134,7 @@ class OrdinaryUserTest {
   }
 
   @Test
-  void theGroupOfAnotherUserIsThereAndNotForEverybody() throws Exception {
+  void anotherUsersGroupIsFoundButNotAccessible() throws Exception {
     Path others = Files.createDirectory(directory.resolve("others"));
     Files.setPosixFilePermissions(others, PosixFilePermissions.fromString("rwx------"));
     assertThat(exitOf("status", "--dir", others.toString())).isEqualTo(12);
@@ -143,7 +143,7 @@ class OrdinaryUserTest {
 
   @Extra
   @Test
-  void aGroupIsStartedUsedAndStoppedWithoutAnyRights() throws Exception {
+  void aGroupIsStartedUsedAndStoppedWithoutPrivileges() throws Exception {
     JsonNode status = backstay("up");
     assertThat(status.path("servers"))
         .allSatisfy(server -> assertThat(server.path("state").asText()).isEqualTo("UP"));

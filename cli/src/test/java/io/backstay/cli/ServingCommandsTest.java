@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.group.GroupFile;
+import io.backstay.host.group.GroupFile;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
@@ -100,7 +100,7 @@ class ServingCommandsTest {
   /** Rule K5. */
   @Extra
   @Test
-  void aClientGetsACertificateForItsVolumesAlone() throws Exception {
+  void aClientGetsACertificateForItsVolumesOnly() throws Exception {
     add("vol4", "--size", "16M");
     String to = directory.resolve("db 1").toString();
     String[] command = {"volume", "client", "vol4", "--name", "db1", "--to", to, "--days", "30"};
@@ -139,7 +139,7 @@ class ServingCommandsTest {
       port = any.getLocalPort();
     }
     Files.writeString(file, config.put("nbdListen", "0.0.0.0:" + port).toString());
-    group.up(); // This adds the name of the machine to the storage's certificate.
+    group.up(); // This adds the host name to the storage's certificate.
     group.kill("s0");
   }
 
@@ -194,7 +194,7 @@ class ServingCommandsTest {
   /** Rules L1 and L9. */
   @Extra
   @Test
-  void aVolumeGrowsUnderAClientAndKeepsWhatIsWrittenBehindItsOldEnd() throws Exception {
+  void aVolumeGrowsWhileInUseAndKeepsWritesPastItsOldEnd() throws Exception {
     add("vol2", "--size", "16M");
     byte[] bytes = new byte[8192];
     new Random(5).nextBytes(bytes);
@@ -225,7 +225,7 @@ class ServingCommandsTest {
 
   /** Rule L9. */
   @Test
-  void aDeviceOfSomebodyElseIsMadeLargerFirst() throws Exception {
+  void aUserProvidedDeviceMustBeEnlargedFirst() throws Exception {
     Path data = directory.resolve("data");
     lengthen(data, 16 * MIB);
     add("vol3", "--data", data.toString());
@@ -237,9 +237,9 @@ class ServingCommandsTest {
     }
   }
 
-  /** Rule K8: a database does not lose its disk without a question. */
+  /** Rule K8: a database does not lose its disk without confirmation. */
   @Test
-  void whatTakesADiskFromItsClientsNamesThemAndNeedsYes() throws Exception {
+  void commandsThatDisconnectClientsNameThemAndNeedYes() throws Exception {
     add("used", "--size", "16M");
     try (RawClient client = connect("used")) {
       client.store(0, new byte[512]);
@@ -251,7 +251,7 @@ class ServingCommandsTest {
         LiveGroup.Ran ran = group.backstay(line.toArray(String[]::new));
         assertThat(ran.exit()).as("%s", line).isEqualTo(7);
         assertThat(ran.error().path("found").asText())
-            .contains("used is used by java (pid " + ProcessHandle.current().pid());
+            .contains("used is in use by java (pid " + ProcessHandle.current().pid());
       }
       JsonNode clear =
           group.backstay("volume", "clear", "used", "--dry-run").fitting("volume-clear-dry-run");
@@ -264,7 +264,7 @@ class ServingCommandsTest {
 
   /** After an upgrade: rule K8. */
   @Test
-  void aServerThatIsRestartedServesAgainWhenTheCommandEnds() {
+  void aRestartedServerIsServingWhenTheCommandReturns() {
     long before = LiveGroup.pid(group.status(), "a0");
     JsonNode restarted =
         group.backstay("server", "restart", "a0", "--yes").fitting("server-restart");
@@ -274,10 +274,10 @@ class ServingCommandsTest {
     assertThat(LiveGroup.pid(after, "a0")).isNotEqualTo(before);
   }
 
-  /** Rule U3: who approves a recovery approves the restore that it starts. */
+  /** Rule U3: approving a recovery also approves the restore that it starts. */
   @Extra
   @Test
-  void aDeletedVolumeComesBackAfterOneApproval() throws Exception {
+  void aDeletedVolumeIsRecoveredAfterOneApproval() throws Exception {
     add("vol5", "--size", "8M");
     group.backstay("backup", "full", "vol5").fitting("backup-full");
     Files.delete(group.directory().resolve("servers/s0/storage/volumes/vol5/data"));
@@ -286,7 +286,7 @@ class ServingCommandsTest {
     assertThat(volume("vol5").path("nbdUri").asText()).startsWith("nbd+unix:");
   }
 
-  /** Rule U13: the points, the data and the backup of the log. */
+  /** Rule U13: the points, the data and the log backup are all recovered. */
   @Extra
   @Test
   void aClearedVolumeIsServedAgainWithItsData() throws Exception {

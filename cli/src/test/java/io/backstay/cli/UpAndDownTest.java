@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.group.GroupFile;
-import io.backstay.group.Launch;
-import io.backstay.group.Layout;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Launch;
+import io.backstay.host.group.Layout;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.FixedTime;
@@ -60,7 +60,7 @@ class UpAndDownTest {
   @Extra
   @Test
   @Order(1)
-  void aLauncherThatIsKilledInTheMiddleOfUpHindersNoOtherUp() throws Exception {
+  void aLauncherKilledDuringUpDoesNotBlockTheNextUp() throws Exception {
     List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
     command.addAll(List.of("up", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
@@ -82,7 +82,7 @@ class UpAndDownTest {
 
   @Test
   @Order(1)
-  void withoutATemporalServerUpRefusesAndSaysWhatToDo() throws Exception {
+  void upRefusesWithoutATemporalServerAndSaysWhatToDo() throws Exception {
     List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
     command.addAll(List.of("up", "-o", "json", "--dir", directory.resolve("none").toString()));
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
@@ -95,7 +95,7 @@ class UpAndDownTest {
 
   @Test
   @Order(2)
-  void upAgainChangesNothing() throws Exception {
+  void aSecondUpChangesNothing() throws Exception {
     group.up();
     TreeMap<String, Long> before = pids();
     String file = Files.readString(group.layout().groupFile());
@@ -106,7 +106,7 @@ class UpAndDownTest {
 
   @Test
   @Order(3)
-  void aServerThatDiesIsStartedAgain() throws Exception {
+  void aServerThatDiesIsRestarted() throws Exception {
     TreeMap<String, Long> before = pids();
     group.kill("a0");
     LiveGroup.await("a0 is back", () -> LiveGroup.state(group.status(), "a0").equals("UP"));
@@ -137,7 +137,7 @@ class UpAndDownTest {
 
   @Test
   @Order(5)
-  void aServerThatDoesNotAnswerIsUnknownSinceItLastDid() throws Exception {
+  void anUnreachableServerIsShownAsUnknownSinceItsLastAnswer() throws Exception {
     long pid = pids().get("a0");
     LiveGroup.signal("STOP", pid);
     JsonNode status;
@@ -157,7 +157,7 @@ class UpAndDownTest {
   @Extra
   @Test
   @Order(6)
-  void aCertificateThatIsOverIsRenewedByTheSupervisorAndTakenWithoutARestart() throws Exception {
+  void anExpiredCertificateIsRenewedByTheSupervisorAndUsedWithoutARestart() throws Exception {
     group.up();
     TreeMap<String, Long> before = pids();
     expire("s0", Role.STORAGE);
@@ -184,7 +184,7 @@ class UpAndDownTest {
   @Extra
   @Test
   @Order(10)
-  void aCatalogWhoseDirectoryIsLostIsNotBegunAnew() throws Exception {
+  void aCatalogWhoseDirectoryIsLostIsNotReinitialized() throws Exception {
     group.up();
     assertThat(group.backstay("down").fitting("down").path("stillRunning")).isEmpty();
     Path kept = group.layout().serverDirectory("c0").resolve("catalog");
@@ -193,7 +193,7 @@ class UpAndDownTest {
 
     LiveGroup.Ran up = group.backstay("up");
     assertThat(up.exit()).as("rule K1: %s", up.err()).isNotZero();
-    assertThat(up.error().path("message").asText()).contains("catalog", "are missing");
+    assertThat(up.error().path("message").asText()).contains("catalog", "is missing");
     assertThat(up.error().path("next").asText()).contains("backstay up --replace c0");
     assertThat(kept).doesNotExist();
     assertThat(group.group().lives(GroupFile.read(group.layout()))).isFalse();
@@ -203,7 +203,7 @@ class UpAndDownTest {
     assertAllUp();
   }
 
-  /** Sets the files back, as if nothing had been renewed for a year. */
+  /** Backdates the files, as if nothing had been renewed for a year. */
   private void expire(String name, Role role) throws Exception {
     Layout layout = group.layout();
     Instant longAgo = Instant.now().minus(Duration.ofDays(366));
@@ -221,13 +221,13 @@ class UpAndDownTest {
   @Order(7)
   void aGroupThatWasStartedForAnotherProcessStopsWithIt() throws Exception {
     Process other = new ProcessBuilder("sleep", "600").start();
-    LiveGroup its = new LiveGroup(directory.resolve("its"));
-    its.backstay("up", "--while", Long.toString(other.pid())).fitting("status");
+    LiveGroup group = new LiveGroup(directory.resolve("its"));
+    group.backstay("up", "--while", Long.toString(other.pid())).fitting("status");
     other.destroyForcibly();
     LiveGroup.await(
         "all are gone",
         () -> {
-          JsonNode status = its.status();
+          JsonNode status = group.status();
           return LiveGroup.names().stream()
               .allMatch(name -> LiveGroup.state(status, name).equals("DOWN"));
         });
@@ -236,7 +236,7 @@ class UpAndDownTest {
   @Extra
   @Test
   @Order(8)
-  void anotherGroupOnTheSameMachineIsNotTouched() throws Exception {
+  void anotherGroupOnTheSameHostIsNotTouched() throws Exception {
     group.up();
     TreeMap<String, Long> before = pids();
     try (LiveGroup other = new LiveGroup(directory.resolve("other"))) {
@@ -252,7 +252,7 @@ class UpAndDownTest {
   @Extra
   @Test
   @Order(8)
-  void aGroupThatRunsGetsAnotherProxyAndKeepsItAlive() throws Exception {
+  void aRunningGroupGetsAnotherProxyAndKeepsItAlive() throws Exception {
     group.up();
     TreeMap<String, Long> before = pids();
     JsonNode status = group.up("--proxies", "2");

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.harness.Answer;
+import io.backstay.cli.harness.Answer;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -29,7 +29,8 @@ class WalbSamplesTest {
   private static final int BIG_IMAGE_BYTES = 4 << 20;
 
   /**
-   * The name of the expected image: by the file's name, otherwise by its part before the first dot.
+   * The expected image, looked up by the file's name, or else by the part of the name before the
+   * first dot.
    */
   private static final Map<String, String> SHA256 =
       Map.ofEntries(
@@ -77,7 +78,7 @@ class WalbSamplesTest {
   }
 
   @Test
-  void noSampleIsLeftOut() throws Exception {
+  void everySampleIsCovered() throws Exception {
     assertThat(wdiffs()).hasSize(27);
     assertThat(wlogs()).hasSize(6);
     assertThat(samples(".img")).hasSize(1);
@@ -85,7 +86,7 @@ class WalbSamplesTest {
 
   @ParameterizedTest
   @MethodSource("wdiffs")
-  void aWdiffIsFoundWholeAndAppliedGivesTheImageThatWalbGives(Path wdiff) throws Exception {
+  void aWdiffIsIntactAndYieldsTheSameImageAsWalb(Path wdiff) throws Exception {
     assertThat(json("inspect", "wdiff", wdiff.toString()).path("findingsCount").asLong(-1))
         .isZero();
     assertApplied(wdiff, wdiff);
@@ -103,7 +104,7 @@ class WalbSamplesTest {
 
   @ParameterizedTest
   @MethodSource("wlogs")
-  void aWlogIsFoundWholeAndConvertedGivesTheImageOfItsReplay(Path wlog) throws Exception {
+  void aWlogIsIntactAndConvertsToTheSameImageAsItsReplay(Path wlog) throws Exception {
     assertThat(json("inspect", "wlog", wlog.toString()).path("findingsCount").asLong(-1)).isZero();
     String sorted = directory.resolve("sorted").toString();
     json("convert", "wlog-to-wdiff", wlog.toString(), sorted);
@@ -114,17 +115,14 @@ class WalbSamplesTest {
   }
 
   @Test
-  void theLogDeviceIsFoundWhole() throws Exception {
+  void theLogDeviceIsIntact() throws Exception {
     Path device = samples(".img").findFirst().orElseThrow();
     JsonNode shown = json("inspect", "log-device", device.toString());
     assertThat(shown.path("findingsCount").asLong(-1)).isZero();
     assertThat(shown.path("end_lsid").asLong()).isEqualTo(2118);
   }
 
-  /**
-   * Discards matter: if the image does not consist of zeroes, the result shows if they became
-   * zeroes.
-   */
+  /** Discards matter: applying to a non-zero image shows whether they became zeroes. */
   private void assertApplied(Path sample, Path wdiff) throws Exception {
     String name = sample.getFileName().toString();
     String stem = name.substring(0, name.indexOf('.'));

@@ -44,7 +44,7 @@ class WdiffCommandsTest extends OfflineCommands {
     "indexed, snappy",
     "indexed, lz4"
   })
-  void aConvertedWlogAppliedGivesTheImageOfItsReplay(String format, String compression)
+  void applyingAConvertedWlogGivesTheSameImageAsItsReplay(String format, String compression)
       throws IOException {
     List<String> convert = new ArrayList<>(List.of("convert", "wlog-to-wdiff"));
     convert.addAll(List.of(sample("s512.wlog"), at("d.wdiff"), "--compression", compression));
@@ -69,7 +69,7 @@ class WdiffCommandsTest extends OfflineCommands {
 
   @ParameterizedTest
   @ValueSource(strings = {"sorted", "indexed"})
-  void mergedWdiffsOfBothFormatsGiveTheImageOfAll(String format) throws IOException {
+  void mergedWdiffsOfBothFormatsGiveTheCombinedImage(String format) throws IOException {
     List<String> merge = new ArrayList<>(List.of("merge-wdiff", "--to", at("m.wdiff")));
     merge.addAll(List.of(sample("s512.sorted.snappy.wdiff"), sample("r512.indexed.snappy.wdiff")));
     if (format.equals("indexed")) merge.add("--indexed");
@@ -88,7 +88,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void moreWdiffsThanAreOpenAtOnceAreMergedInGroups() throws IOException {
+  void wdiffsBeyondTheOpenFileLimitAreMergedInGroups() throws IOException {
     List<String> merge = new ArrayList<>(List.of("merge-wdiff", "--to", at("m.wdiff")));
     for (int i = 0; i < 150; i++) merge.add(sample("s512.sorted.snappy.wdiff"));
     merge.add(sample("r512.sorted.snappy.wdiff"));
@@ -99,7 +99,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void aLogThatIsLongerThanMemoryHoldsIsPutAsideInPiecesAndMerged() throws IOException {
+  void aLogLargerThanMemoryIsSpilledInPiecesAndMerged() throws IOException {
     byte[] image = new byte[1 << 20];
     Path wlog = directory.resolve("long.wlog");
     writeLongWlog(wlog, image, 160);
@@ -113,7 +113,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void whatIsThereIsNotOverwritten() throws IOException {
+  void anExistingFileIsNotOverwritten() throws IOException {
     Files.writeString(directory.resolve("d.wdiff"), "mine");
     String[][] commands = {
       {"convert", "wlog-to-wdiff", sample("s512.wlog"), at("d.wdiff")},
@@ -136,18 +136,18 @@ class WdiffCommandsTest extends OfflineCommands {
     for (byte[] content : List.of(damaged, Arrays.copyOf(wlog, 7000), new byte[9000], wdiff)) {
       Files.write(bad, content);
       assertThat(execute("convert", "wlog-to-wdiff", bad.toString(), at("d.wdiff"))).isEqualTo(1);
-      assertThat(err()).contains("the file does not have this format");
+      assertThat(err()).contains("the file is not in the expected format");
     }
     for (byte[] content : List.of(Arrays.copyOf(wdiff, 5000), new byte[9000], wlog)) {
       Files.write(bad, content);
       assertThat(execute("merge-wdiff", "--to", at("d.wdiff"), bad.toString())).isEqualTo(1);
-      assertThat(err()).contains("the file does not have this format", bad.toString());
+      assertThat(err()).contains("the file is not in the expected format", bad.toString());
     }
     assertThat(files()).containsExactly("bad");
   }
 
   @Test
-  void aDamagedWdiffLeavesTheImageAsItWas() throws IOException {
+  void aDamagedWdiffLeavesTheImageUnchanged() throws IOException {
     byte[] wdiff = Files.readAllBytes(Path.of(sample("s512.sorted.snappy.wdiff")));
     wdiff[wdiff.length - 4097] ^= 1; // The last payload.
     Path damaged = Files.write(directory.resolve("damaged"), wdiff);
@@ -158,13 +158,13 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void anImageThatIsSmallerThanTheVolumeWasIsRefused() throws IOException {
+  void anImageSmallerThanTheVolumeIsRefused() throws IOException {
     assertThat(execute("apply-wdiff", image(512), sample("s512.sorted.snappy.wdiff"))).isEqualTo(4);
     assertThat(err()).contains("[too-small, exit 4]", "truncate -s ");
   }
 
   @Test
-  void whatIsNotThereEndsWith6() {
+  void aMissingFileExitsWith6() {
     assertThat(execute("convert", "wlog-to-wdiff", at("none"), at("d.wdiff"))).isEqualTo(6);
     assertThat(execute("merge-wdiff", "--to", at("d.wdiff"), at("none"))).isEqualTo(6);
     assertThat(execute("apply-wdiff", at("none"), sample("s512.sorted.snappy.wdiff"))).isEqualTo(6);
@@ -174,7 +174,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void aCompressionThatThereIsNotEndsWith2() {
+  void anUnknownCompressionExitsWith2() {
     assertThat(
             execute(
                 "convert", "wlog-to-wdiff", sample("s512.wlog"), at("d"), "--compression", "rar"))
@@ -183,7 +183,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void aSortedWdiffIsShownInWordsOfWalb() throws IOException {
+  void aSortedWdiffIsShownInWalbTerms() throws IOException {
     JsonNode shown =
         json(0, "inspect-wdiff", "inspect", "wdiff", "--records", sample("full.sorted.wdiff"));
     assertThat(shown.path("format").asText()).isEqualTo("sorted");
@@ -210,7 +210,7 @@ class WdiffCommandsTest extends OfflineCommands {
   }
 
   @Test
-  void damageIsToldWithItsPlaceAndEndsWith10() throws IOException {
+  void damageIsReportedWithItsPositionAndExitsWith10() throws IOException {
     byte[] wdiff = Files.readAllBytes(Path.of(sample("s512.sorted.snappy.wdiff")));
     wdiff[32 + 4096 + 5] ^= 1; // The first payload.
     Path damaged = Files.write(directory.resolve("damaged"), wdiff);
@@ -225,7 +225,7 @@ class WdiffCommandsTest extends OfflineCommands {
     assertThat(execute("inspect", "wdiff", sample("s512.wlog"))).isEqualTo(1);
   }
 
-  /** Packs with 15 writes of 64 KiB, again and again to the same MiB. */
+  /** Packs of 15 writes of 64 KiB, all to the same MiB. */
   private static void writeLongWlog(Path wlog, byte[] image, int packs) throws IOException {
     Random random = new Random(7);
     int salt = 99;
@@ -240,7 +240,7 @@ class WdiffCommandsTest extends OfflineCommands {
         for (int record = 0; record < 15; record++) {
           int at = 512 * random.nextInt(image.length / 512 - 127);
           byte[] write = new byte[65536];
-          // Half of the data are random, so that they do not compress to almost nothing.
+          // Half of the data is random, so that it does not compress to almost nothing.
           for (int from = 0; from < 32768; from += 8)
             ByteBuffer.wrap(write).putLong(from, random.nextLong());
           System.arraycopy(write, 0, image, at, write.length);

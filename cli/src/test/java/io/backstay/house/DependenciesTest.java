@@ -17,11 +17,11 @@ import org.junit.jupiter.api.Test;
  * this fails, build Backstay and run {@code deployment/dependencies.py}.
  */
 class DependenciesTest {
-  /** They are on the class path of tests only. */
+  /** These artifacts are only on the test class path. */
   private static final Pattern FOR_TESTS =
       Pattern.compile(
-          "accessors-smart|apiguardian-api|archunit|asm|assertj-core|byte-buddy|commons-.*|json-path"
-              + "|json-smart|junit-.*|opentest4j|surefire-.*|temporal-testing");
+          "accessors-smart|apiguardian-api|archunit|asm|assertj-core|byte-buddy|classmate|commons-.*"
+              + "|json-path|json-smart|jsonschema-.*|junit-.*|opentest4j|surefire-.*|temporal-testing");
 
   private static final Pattern JAR =
       Pattern.compile("/([^/]+)/([^/]+)/\\1-\\2(?:-[a-z0-9_-]+)?\\.jar$");
@@ -53,7 +53,7 @@ class DependenciesTest {
         shipped.put(jar.group(1), jar.group(2));
     }
     assertThat(shipped).isNotEmpty();
-    shipped.remove("jspecify"); // two versions meet in some class paths of tests
+    shipped.remove("jspecify"); // some test class paths contain two versions
     assertThat(byArtifact).containsAllEntriesOf(shipped);
   }
 
@@ -71,7 +71,7 @@ class DependenciesTest {
   }
 
   @Test
-  void everyLicenceIsKnownAndAllowsThis() throws IOException {
+  void everyLicenceIsKnownAndCompatible() throws IOException {
     Pattern allowed =
         Pattern.compile(
             ".*\\b(Apache-2\\.0|MIT|0BSD|BSD-[23]-Clause|ISC|EPL-2\\.0|MPL-2\\.0|CC0-1\\.0)\\b.*");

@@ -21,7 +21,15 @@ import java.util.stream.Stream;
  */
 final class House {
   static final List<String> MODULES =
-      List.of("wire-protocol", "native", "role-servers", "activities", "workflows", "cli");
+      List.of(
+          "wire-protocol",
+          "native",
+          "role-servers",
+          "activities",
+          "workflows",
+          "client",
+          "host",
+          "cli");
 
   /** In a Maven reactor, a module is either a directory of classes or a jar. */
   private static final Pattern MODULE_OF_LOCATION =

@@ -21,7 +21,7 @@ class LinksTest {
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(?:#([^)]*))?\\)");
 
   @Test
-  void everyLinkOfADocumentLeadsSomewhere() throws IOException {
+  void everyLinkInTheDocumentsResolves() throws IOException {
     List<String> dead = new ArrayList<>();
     for (Path document : documents()) {
       for (Matcher link = LINK.matcher(Files.readString(document)); link.find(); ) {
@@ -38,7 +38,7 @@ class LinksTest {
   }
 
   @Test
-  void everyClassExistsThatTheMainPathsNameForReading() throws IOException {
+  void everyClassNamedInTheMainPathsExists() throws IOException {
     Set<String> known =
         House.sources("main").keySet().stream()
             .map(file -> Path.of(file).getFileName().toString().replace(".java", ""))

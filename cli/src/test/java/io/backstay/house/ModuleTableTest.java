@@ -5,23 +5,44 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
+import io.backstay.cli.command.CommandRunner;
+import io.backstay.wire.Servers;
+import io.backstay.worker.Runs;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks the dependencies of modules against the table in docs/contributing/architecture.md. */
 class ModuleTableTest {
   private static final Map<String, List<String>> OWN =
       Map.of(
-          "wire-protocol", List.of(),
-          "native", List.of("wire-protocol"),
-          "role-servers", List.of("native", "wire-protocol"),
-          "activities", List.of("wire-protocol"),
-          "workflows", List.of("activities", "wire-protocol"),
-          "cli", List.of("workflows", "activities", "role-servers", "native", "wire-protocol"));
+          "wire-protocol",
+          List.of(),
+          "native",
+          List.of("wire-protocol"),
+          "role-servers",
+          List.of("native", "wire-protocol"),
+          "activities",
+          List.of("wire-protocol"),
+          "workflows",
+          List.of("activities", "wire-protocol"),
+          "client",
+          List.of("workflows", "activities", "native", "wire-protocol"),
+          "host",
+          List.of("client", "workflows", "activities", "role-servers", "native", "wire-protocol"),
+          "cli",
+          List.of(
+              "host",
+              "client",
+              "workflows",
+              "activities",
+              "role-servers",
+              "native",
+              "wire-protocol"));
 
   private static final List<String> TEMPORAL =
       List.of("io.temporal.", "io.grpc.", "com.google.protobuf.", "com.uber.m3.");
@@ -56,24 +77,32 @@ class ModuleTableTest {
               "org.slf4j.",
               "com.fasterxml.jackson.",
               "io.micrometer.",
+              "org.jspecify.",
               "javax.crypto.",
               "javax.net.ssl."),
-          "cli",
+          "client",
+          List.of("org.slf4j.", "com.fasterxml.jackson."),
+          "host",
           with(
               TEMPORAL,
-              "picocli.",
               "org.bouncycastle.",
-              "io.micrometer.",
               "org.slf4j.",
-              "ch.qos.logback.",
               "com.fasterxml.jackson.",
-              "com.sun.net.httpserver.",
               "javax.crypto.",
               "javax.net.ssl.",
               "javax.security.",
               "javax.xml.",
               "org.w3c.dom.",
-              "org.xml.sax."));
+              "org.xml.sax."),
+          "cli",
+          with(
+              TEMPORAL,
+              "picocli.",
+              "io.micrometer.",
+              "org.slf4j.",
+              "ch.qos.logback.",
+              "org.jspecify.",
+              "com.fasterxml.jackson."));
 
   @Test
   void everyModuleNamesOnlyWhatTheTableAllows() {
@@ -86,7 +115,7 @@ class ModuleTableTest {
   }
 
   @Test
-  void everyModuleThatTheTableNamesIsSeen() {
+  void everyModuleInTheTableIsFound() {
     assertThat(House.MODULES).containsAll(OWN.keySet());
     assertThat(House.classes().stream().map(House::moduleOf)).contains("wire-protocol", "cli");
   }
@@ -98,6 +127,41 @@ class ModuleTableTest {
         .should()
         .beFreeOfCycles()
         .check(House.classes());
+    for (String module : List.of("client", "host", "cli"))
+      SlicesRuleDefinition.slices()
+          .matching("io.backstay.%s.(*)..".formatted(module))
+          .should()
+          .beFreeOfCycles()
+          .check(House.classes());
+  }
+
+  /** Commands go through the client. Only those that start or move a group bypass it. */
+  @Test
+  void commandsDoNotTalkToServersOrTemporalThemselves() {
+    assertThat(
+            usersOf(Servers.class, Runs.class)
+                .filter(
+                    name -> !name.matches("io.backstay.cli.(Backstay|(process|training)[.].*)")))
+        .containsOnly(
+            "io.backstay.cli.administration.MoveTemporalCommand",
+            "io.backstay.cli.host.JoinCommand");
+  }
+
+  @Test
+  void onlyTheDemoDrillsAndTrainingRunCommandLines() {
+    assertThat(usersOf(CommandRunner.class))
+        .isNotEmpty()
+        .allMatch(
+            name -> name.matches("io.backstay.cli.(Backstay|(demo|drill|harness|training)[.].*)"));
+  }
+
+  /** The source files of the module cli that use one of these types. */
+  private static Stream<String> usersOf(Class<?>... types) {
+    return Stream.of(types)
+        .flatMap(type -> House.classes().get(type).getDirectDependenciesToSelf().stream())
+        .map(Dependency::getOriginClass)
+        .filter(user -> House.moduleOf(user).equals("cli"))
+        .map(House::fileOf);
   }
 
   private static Optional<String> violation(Dependency dependency) {
@@ -120,6 +184,6 @@ class ModuleTableTest {
   }
 
   private static List<String> with(List<String> some, String... more) {
-    return java.util.stream.Stream.concat(some.stream(), List.of(more).stream()).toList();
+    return Stream.concat(some.stream(), List.of(more).stream()).toList();
   }
 }

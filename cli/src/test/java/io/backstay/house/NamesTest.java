@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** Forbids names without a meaning. */
+/** Forbids meaningless names. */
 class NamesTest {
   private static final Pattern VAGUE_PACKAGE =
       Pattern.compile(".*\\.(utils?|common|impl|helpers?|misc)(\\..*)?");
@@ -16,20 +16,20 @@ class NamesTest {
       Pattern.compile(".*(Manager|Helper|Utils?|Impl|Base|Info|Data)");
 
   /**
-   * Paths of a certain machine, because tests get theirs from JUnit. Split, so that this file does
-   * not contain one.
+   * Host-specific paths; tests must get theirs from JUnit. The pattern is split so that this file
+   * does not match it.
    */
   private static final Pattern LOCAL_PATH =
       Pattern.compile("\"/(" + "tmp|home|root|Users|var/tmp" + ")(/|\")");
 
   @Test
-  void noPackageIsNamedAfterNothing() {
+  void noPackageHasAMeaninglessName() {
     assertThat(House.classes().stream().map(JavaClass::getPackageName).distinct())
         .noneMatch(name -> VAGUE_PACKAGE.matcher(name).matches());
   }
 
   @Test
-  void noTypeIsNamedAfterNothing() {
+  void noTypeHasAMeaninglessName() {
     assertThat(
             House.classes().stream()
                 .filter(type -> VAGUE_TYPE.matcher(type.getSimpleName()).matches())
@@ -38,7 +38,7 @@ class NamesTest {
   }
 
   @Test
-  void noTestNamesAPathOfOneMachine() {
+  void noTestUsesAHostSpecificPath() {
     List<String> offenders =
         House.sources("test").entrySet().stream()
             .filter(source -> LOCAL_PATH.matcher(source.getValue()).find())

@@ -17,14 +17,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/contributing/rules.md} lists the code and the tests of each rule. The column of tests
- * is generated from the rules that tests cite. If it is outdated, run this test with {@code
+ * {@code docs/contributing/rules.md} lists the code and the tests of each rule. The tests column is generated
+ * from the rules that tests cite. If it is outdated, run this test with {@code
  * -Dbackstay.write=true}.
  */
 class RulesTest {
   private static final Path DOCUMENT = House.root().resolve("docs/contributing/rules.md");
 
-  /** Groups: everything before the column of tests, the rule, the code. */
+  /** Groups: everything before the tests column, the rule, the code. */
   private static final Pattern ROW =
       Pattern.compile("(?m)^(\\| ([A-Z]\\d+[a-z]?) \\|[^|\\n]*\\|([^|\\n]*)\\|)[^|\\n]*\\|$");
 
@@ -59,7 +59,7 @@ class RulesTest {
   }
 
   @Test
-  void theColumnOfTestsNamesExactlyTheTestsThatCiteTheRule() throws IOException {
+  void theTestColumnListsExactlyTheTestsThatCiteTheRule() throws IOException {
     Map<String, Set<String>> tests = testsByRule();
     String made =
         ROW.matcher(Files.readString(DOCUMENT))

@@ -63,7 +63,7 @@ class SeamsTest {
       Set.of("java.util.concurrent.TimeUnit", "java.time.Duration");
 
   @Test
-  void onlyTheSeamsAskTheClockChanceAndTheScheduler() {
+  void onlyTheSeamsUseTheClockRandomnessAndTheScheduler() {
     Map<String, Set<String>> found = calls();
     found.keySet().removeAll(House.exceptions("seam-exceptions.txt").keySet());
     assertThat(found).isEmpty();
@@ -123,7 +123,7 @@ class SeamsTest {
         || asynchronous(target, owner);
   }
 
-  /** All waits of the JDK with a time limit: poll, offer, await, tryLock, get, join, waitFor ... */
+  /** All timed waits of the JDK: poll, offer, await, tryLock, get, join, waitFor ... */
   private static boolean timedWait(CodeUnitAccessTarget target, String owner) {
     if (owner.equals("java.lang.Object") || owner.equals("java.lang.Thread")) {
       return Set.of("wait", "join").contains(target.getName())

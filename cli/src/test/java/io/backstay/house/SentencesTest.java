@@ -12,8 +12,8 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
- * No program may make decisions by searching in a text for people: one changed word would break a
- * recovery. Source files that have to read the text of another program are listed in
+ * Code must not make decisions by searching human-readable text: one changed word would break a
+ * recovery. Source files that have to parse another program's output are listed in
  * sentence-exceptions.txt.
  */
 class SentencesTest {
@@ -26,7 +26,7 @@ class SentencesTest {
   private static final Pattern SENTENCE = Pattern.compile("[a-z]{2,} [a-z]{2,}|--[a-z]{2,}|&&");
 
   @Test
-  void programsDoNotReadSentences() {
+  void programsDoNotParseMessageText() {
     Map<String, Set<String>> found = new TreeMap<>();
     Set<String> allowed = House.exceptions("sentence-exceptions.txt").keySet();
     for (Map.Entry<String, String> source : House.sources("main").entrySet()) {
@@ -40,7 +40,7 @@ class SentencesTest {
   }
 
   @Test
-  void aSearchInASentenceIsRecognised() {
+  void aSearchInMessageTextIsDetected() {
     for (String code :
         List.of(
             "why.contains(\"volume accept-loss\")",

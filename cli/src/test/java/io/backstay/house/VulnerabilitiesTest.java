@@ -51,7 +51,7 @@ class VulnerabilitiesTest {
   }
 
   @Test
-  void aRecordConcernsItsVersionsOnly() throws IOException {
+  void aRecordAppliesOnlyToItsVersions() throws IOException {
     JsonNode record = Cbor.json().readTree(RECORD);
     for (String version : List.of("0.9.Final", "1.2", "1.9", "1.10.2", "2.0", "2.4"))
       assertThat(of(record, Map.of("org.example:lib", version))).as(version).hasSize(1);

@@ -121,9 +121,9 @@ class LauncherTest {
         .contains("-Dbackstay.home=" + jdk);
   }
 
-  /** So a group can show which of its servers still run the old build. */
+  /** This lets a group show which of its servers still run the old build. */
   @Test
-  void eachBuildHasAnIdOfItsContent() throws IOException {
+  void eachBuildIdIsDerivedFromItsContent() throws IOException {
     Path jdk = jdk("jdk-25", "25");
     String first = buildId(launcher(jdk).run("status").out());
     Files.setLastModifiedTime(tree.resolve("cli/pom.xml"), LATER);
@@ -139,7 +139,7 @@ class LauncherTest {
   }
 
   @Test
-  void theOptionsOfTestChooseTheTests() throws IOException {
+  void theTestOptionsSelectTheTests() throws IOException {
     Path jdk = prepareForTests();
     assertThat(launcher(jdk).run("test").code()).isZero();
     assertThat(mavenArguments()).content().contains("tests=fixed -Dbackstay.long=false");
@@ -151,14 +151,14 @@ class LauncherTest {
   }
 
   @Test
-  void theCommitChoosesTheShare() throws IOException {
+  void theCommitHashSelectsTheShare() throws IOException {
     Path jdk = prepareForTests();
     executable(path.resolve("git"), "#!/bin/bash", "echo 0000001c" + "f".repeat(32));
     assertThat(launcher(jdk).run("test", "--share").err()).contains("./backstay test --share 5");
     assertThat(mavenArguments()).content().contains("-Dbackstay.tests=5 ");
   }
 
-  /** Lets Maven report one test that passed, and returns a JDK. */
+  /** Makes Maven report one passed test, and returns a JDK. */
   private Path prepareForTests() throws IOException {
     executable(tree.resolve("deployment/temporal/install.sh"), "#!/bin/bash", "echo temporal");
     Files.copy(ROOT.resolve("deployment/test.sh"), tree.resolve("deployment/test.sh"));
@@ -183,13 +183,13 @@ class LauncherTest {
 
   /** Other words after "test" are a command of the program. */
   @Test
-  void failuresOfAGroupAreTheProgramsBusiness() throws IOException {
+  void failureSimulationCommandsArePassedToTheProgram() throws IOException {
     assertThat(launcher(jdk("jdk-25", "25")).run("test", "fail-server", "a0").out())
         .contains("backstay.jar test fail-server a0");
   }
 
   @Test
-  void aNewerSourceIsBuiltAgainWithoutTouchingTheBuildThatRuns() throws IOException {
+  void newerSourcesAreRebuiltWithoutTouchingTheRunningBuild() throws IOException {
     Path jdk = jdk("jdk-25", "25");
     launcher(jdk).run("status");
     Path before = tree.resolve(".app/current").toRealPath();
@@ -201,7 +201,7 @@ class LauncherTest {
   }
 
   @Test
-  void aServerRunsWhatIsBuiltAlthoughSourcesAreNewer() throws IOException {
+  void aServerRunsTheExistingBuildEvenIfSourcesAreNewer() throws IOException {
     Path jdk = jdk("jdk-25", "25");
     launcher(jdk).run("status");
     Files.setLastModifiedTime(tree.resolve("cli/pom.xml"), LATER);
@@ -240,7 +240,7 @@ class LauncherTest {
   }
 
   @Test
-  void twoLaunchersAtOnceBuildOnce() throws IOException {
+  void twoConcurrentLaunchersBuildOnce() throws IOException {
     Path jdk = jdk("jdk-25", "25");
     Started one = launcher(jdk).start("status");
     Started other = launcher(jdk).start("status");

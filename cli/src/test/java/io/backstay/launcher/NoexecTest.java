@@ -12,9 +12,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Everything runs on a machine where no file in the temporary or home directory can be executed.
- */
+/** Everything runs on a host where no file in the temporary or home directory can be executed. */
 @Slow
 class NoexecTest {
   @TempDir Path directory;

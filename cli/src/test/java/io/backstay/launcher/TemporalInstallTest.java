@@ -65,7 +65,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void twoCallersAtOnceBuildOnce() throws IOException {
+  void twoConcurrentCallersBuildOnce() throws IOException {
     Started one = script().start();
     Started other = script().start();
 
@@ -74,7 +74,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void whatAKilledCallersGoHasBuiltIsAdopted() throws IOException {
+  void aGoBuildLeftByAKilledCallerIsAdopted() throws IOException {
     Path left = installed().resolveSibling(".build.killed");
     executable(left.resolve("bin/temporal"), "#!/bin/bash", "echo '" + PINNED + "'");
     Outcome outcome = script().run();
@@ -85,7 +85,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void temporalsOwnBuildWhichAnybodyCanUseIsNeverInstalled() throws IOException {
+  void temporalsStockBuildIsNeverInstalled() throws IOException {
     go("temporal version 2 (Server 1.29.7, UI 2)");
     Outcome outcome = script().run();
 
@@ -96,7 +96,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void aBinaryOfOnesOwnIsUsedAndItsOtherVersionNamed() throws IOException {
+  void aUserProvidedBinaryIsUsedAndItsVersionMismatchReported() throws IOException {
     Path own = executable(temp.resolve("own"), "#!/bin/bash", "echo 'temporal (Server 9.9.9)'");
     Outcome outcome = script().with("BACKSTAY_TEMPORAL", own).run();
 
@@ -115,7 +115,7 @@ class TemporalInstallTest {
 
   /** Rule N11: that directory may belong to the user of the server, and root runs the build. */
   @Test
-  void nothingInTheDirectoryOfTheServerIsTakenForABuild() throws IOException {
+  void nothingInTheServerDirectoryIsMistakenForABuild() throws IOException {
     executable(temp.resolve("data/temporal").resolve(build()).resolve("temporal"), "exit");
 
     assertThat(script().with("BACKSTAY_DIR", temp.resolve("data")).run().out().strip())
@@ -123,7 +123,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void withoutGoThePinnedOneIsDownloadedAndBuildsTheServer() throws Exception {
+  void thePinnedGoIsDownloadedToBuildTheServerIfGoIsMissing() throws Exception {
     Path toolchain = toolchain();
     Outcome outcome = withoutGo(sha256(toolchain), proxyOf(toolchain)).run();
 
@@ -133,7 +133,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void aGoWithAnotherChecksumIsNeverRun() throws Exception {
+  void aGoWithAWrongChecksumIsNeverRun() throws Exception {
     Path toolchain = toolchain();
     Outcome outcome = withoutGo("0".repeat(64), proxyOf(toolchain)).run();
 
@@ -143,7 +143,7 @@ class TemporalInstallTest {
   }
 
   @Test
-  void aProxyThatDoesNotAnswerIsNamed() throws Exception {
+  void anUnreachableProxyIsNamed() throws Exception {
     Outcome outcome = withoutGo("0".repeat(64), "http://127.0.0.1:1").run();
 
     assertThat(outcome.code()).isEqualTo(8);
@@ -173,7 +173,7 @@ class TemporalInstallTest {
         .formatHex(MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(file)));
   }
 
-  /** On a machine without Go. */
+  /** On a host without Go. */
   private Script withoutGo(String sha256, String proxy) throws IOException {
     Path original = ROOT.resolve("deployment/temporal");
     Path scripts = Files.createDirectory(temp.resolve("scripts"));

@@ -1,12 +1,12 @@
 package io.backstay.proof;
 
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
-import io.backstay.command.GroupConnection;
 import io.backstay.device.FileDirectory;
-import io.backstay.group.GroupFile;
-import io.backstay.images.ArchiveVolume;
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.GroupFile;
 import io.backstay.nbd.NbdClient;
-import io.backstay.points.AgedVolume;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import io.backstay.volume.VolumeStore;
@@ -28,7 +28,7 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.stream.LongStream;
 
-/** Makes volumes old, for {@link AgedGroupTest} and {@code backstay bench age}. */
+/** Ages volumes artificially, for {@link AgedGroupTest} and {@code backstay bench age}. */
 public final class Age {
   private static final String USAGE =
       """
@@ -87,7 +87,7 @@ public final class Age {
   /**
    * Writes the blocks of some rounds over NBD, and asks the storage for a cut after each round.
    *
-   * @param cuts gets each round with the gid of its cut
+   * @param cuts receives each round with the gid of its cut
    */
   static void write(
       LiveGroup group, String volume, AgedVolume aged, long[] rounds, BiConsumer<Long, Long> cuts)
@@ -100,14 +100,14 @@ public final class Age {
         for (int block : aged.blocks(round))
           client.write(AgedVolume.content(round, block), (long) block * AgedVolume.BLOCK_BYTES);
         Reply reply = servers.call("s0", new Command.TakeSnapshot(volume, Optional.empty()));
-        cuts.accept(round, ((Reply.SnapshotTaken) GroupConnection.accepted(reply)).cut().gid());
+        cuts.accept(round, ((Reply.SnapshotTaken) reply).cut().gid());
       }
     }
   }
 
   /**
-   * @throws AssertionError if the file is not the volume after this round, which is the gid of a
-   *     generated point
+   * @throws AssertionError if the file does not match the volume after this round, which is the gid
+   *     of a generated point
    */
   static void compare(Path file, long round) throws IOException {
     long sizeBytes = Files.size(file);

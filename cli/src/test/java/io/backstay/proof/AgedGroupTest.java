@@ -3,9 +3,9 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.model.Cut;
-import io.backstay.points.AgedVolume;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
@@ -66,7 +66,7 @@ class AgedGroupTest {
         "the index", () -> group.backstay("point", "list", VOLUME, "--last", "1").exit() == 0);
   }
 
-  /** The group begins a hash backup by itself, because no archive receives the volume's log. */
+  /** The group starts a hash backup automatically, because no archive receives the volume's log. */
   private void awaitProtected() {
     LiveGroup.awaitLong(
         "continuous backup",
@@ -136,7 +136,7 @@ class AgedGroupTest {
     return DiffSidecar.decodeTwice("sidecar", Files.readAllBytes(file("*-" + gid + ".side")));
   }
 
-  /** The header names the log. */
+  /** The header is dropped because it identifies the log. */
   private byte[] wdiffWithoutHeader(DiffSidecar sidecar) throws IOException {
     byte[] bytes = Files.readAllBytes(file("*-" + sidecar.end().gid() + ".wdiff"));
     return Arrays.copyOfRange(bytes, DiffHeader.SIZE_BYTES, bytes.length);
@@ -150,12 +150,12 @@ class AgedGroupTest {
     awaitProtected();
     assertThat(gids()).hasSizeBetween(WEEK + 1, WEEK + 3).isSorted();
     assertThat(gids("--snapshots")).contains(5000L, 120_000L).hasSizeLessThan(30);
-    assertRestored(aged.bridgeGid(), "--gid", Long.toString(aged.bridgeGid()));
+    assertRestored(aged.hashBackupGid(), "--gid", Long.toString(aged.hashBackupGid()));
     assertRestored(60_000, "--label", "label-60000");
     assertExported(77_777);
     group.succeed("verify", VOLUME);
 
-    // The second archive gets a point for each 64 diffs, which keeps this test short.
+    // The second archive gets one point per 64 diffs, which keeps this test short.
     group.succeed("replicate", VOLUME, "--to", "a1", "--merge");
     assertRestored(aged.lastGid(), "--archive", "a1");
     healImage();

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Hosts and operators that come, change and go while a group works. */
+/** Hosts and operators that are added, changed and removed while a group is running. */
 @Extra
 class ChangedHostsTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
@@ -55,7 +55,9 @@ class ChangedHostsTest {
         to, List.of("mkdir -p -m 700 %1$s; base64 -d /packed | tar -C %1$s -xz".formatted(parent)));
   }
 
-  /** Until the lines succeed there, or fail if that is expected. */
+  /**
+   * Retries the lines on the host until they succeed, or until they fail if failure is expected.
+   */
   private RealHosts.Answer await(String host, boolean succeeds, String... lines) throws Exception {
     long end = System.nanoTime() + WITHIN.toNanos();
     while (true) {
@@ -68,7 +70,7 @@ class ChangedHostsTest {
 
   /** Rules N4, N6 and N7. */
   @Test
-  void operatorsClonesAndAddresses() throws Exception {
+  void operatorsClonedHostsAndAddressChangesAreHandled() throws Exception {
     move("h1", "~/alice", "h3", "~/alice");
     hosts.succeed("h1", List.of("head -c 1M /dev/urandom >/srv/disk.img"));
     hosts.succeed(
@@ -94,7 +96,7 @@ class ChangedHostsTest {
     move("h2", DIRECTORY, "h3", DIRECTORY);
     RealHosts.Answer clone = hosts.run("h3", "backstay up");
     assertThat(clone.exit()).as("a clone: %s", clone).isNotZero();
-    assertThat(clone.err()).contains("a1 is a copy of a server that works on another machine");
+    assertThat(clone.err()).contains("a1 is a copy of a server that is running on another host");
     assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-copied", "10.77.0.3");
     assertThat(hosts.succeed("h2", List.of("backstay server list"))).contains("a1");
 

@@ -28,13 +28,13 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Continuous backup with real processes: two proxies, two archives, and a client that writes all
- * the time and records its writes. Whichever process is killed meanwhile, the image of each gid
- * contains exactly the writes until its moment (invariants 3, 4, 5 and 9). CI kills each process
+ * Continuous backup with real processes: two proxies, two archives, and a client that writes
+ * continuously and records its writes. No matter which process is killed, the image of each gid
+ * contains exactly the writes up to its moment (invariants 3, 4, 5 and 9). CI kills each process
  * once, {@code --long} eight times in random order.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; its own tests run sequentially
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @Slow
 class ContinuousProofTest {
@@ -71,7 +71,7 @@ class ContinuousProofTest {
   @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void anyMomentComesBackWhateverWasKilledWhileItWasWritten() throws Exception {
+  void anyMomentIsRestoredDespiteKillsDuringWrites() throws Exception {
     try (ContinuousVolume volume = add("killed")) {
       volume.backUp();
       int kills = 0;
@@ -95,13 +95,13 @@ class ContinuousProofTest {
   }
 
   /**
-   * Rules X1 and X2: log that the storage has released is only at p0. The archives still wait for
-   * it hours later. Old diffs that p0 sends again after an apply change nothing.
+   * Rules X1 and X2: log that the storage has released exists only at p0. The archives are still
+   * waiting for it hours later. Old diffs that p0 resends after an apply change nothing.
    */
   @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aProxyThatComesBackWithOldDiffsClosesTheGapAndCanDoNoHarm() throws Exception {
+  void aProxyThatReturnsWithOldDiffsClosesTheGapSafely() throws Exception {
     try (ContinuousVolume volume = add("gap")) {
       volume.backUp();
       Path spool = spoolAtP0(volume);
@@ -135,13 +135,13 @@ class ContinuousProofTest {
     }
   }
 
-  /** At a1. */
+  /** Merges at a1. */
   private void merge(String volume, long from, long to) throws IOException, InterruptedException {
     String[] span = {"--from", Long.toString(from), "--to", Long.toString(to)};
     group.succeed("merge", volume, span[0], span[1], span[2], span[3], "--archive", "a1", "--yes");
   }
 
-  /** Ends with p0 killed, and both archives stopped. */
+  /** Leaves p0 killed and both archives stopped. */
   private List<Long> leaveDiffsAtP0Alone(ContinuousVolume volume)
       throws IOException, InterruptedException {
     volume.awaitPoints(SOME_POINTS);
@@ -212,7 +212,7 @@ class ContinuousProofTest {
   @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aLostProxyCostsNothingWhereTheLogWaitsForTheArchives() throws Exception {
+  void aLostProxyLosesNoDataIfTheLogWaitsForTheArchives() throws Exception {
     try (ContinuousVolume volume = add("lost", "--release-on", "archive")) {
       volume.backUp();
       List<Long> archives = leaveDiffsAtP0Alone(volume);
@@ -231,7 +231,7 @@ class ContinuousProofTest {
   @Extra
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aVolumeThatNobodyWritesToDoesNotAge() throws Exception {
+  void anIdleVolumeDoesNotAge() throws Exception {
     try (ContinuousVolume volume = add("idle")) {
       volume.backUp();
       volume.writes().pause();
@@ -246,7 +246,7 @@ class ContinuousProofTest {
     }
   }
 
-  /** A time long ago, if the archive did not answer this time. */
+  /** Returns a time far in the past if the archive did not answer. */
   private static Instant upToDateAt(ContinuousVolume volume)
       throws IOException, InterruptedException {
     var told = volume.show().path("upToDateAt");

@@ -26,12 +26,12 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * A log or a full backup cannot continue, because a disk is full or no server accepts it. The
- * reason is reported clearly. When the cause is gone, everything continues by itself, or is
- * repeated if necessary.
+ * A log or a full backup is blocked because a disk is full or no server accepts it. The reason is
+ * reported clearly. Once the cause is fixed, everything resumes automatically, or is repeated if
+ * necessary.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; its own tests run sequentially
 @Timeout(value = 6, unit = TimeUnit.MINUTES)
 @Slow
 class ContinuousTroubleTest {
@@ -40,10 +40,10 @@ class ContinuousTroubleTest {
   private static final int PROXY_MEBIBYTES = 24;
   private static final int IMAGES = 6;
 
-  /** Small, so that a log or a disk is full soon. */
+  /** Small, so that a log or a disk fills up quickly. */
   private static final Duration FAST = Duration.ofMillis(1);
 
-  /** Large enough that the log does not overflow again on a busy machine. */
+  /** Large enough that the log does not overflow again on a busy host. */
   private static final Duration SLOW = Duration.ofMillis(20);
 
   private Path archive;
@@ -78,7 +78,7 @@ class ContinuousTroubleTest {
     DiskTroubleTest.sh("mount -t tmpfs -o size=%dm,mode=0700 tmpfs %s".formatted(mebibytes, at));
   }
 
-  /** In addition to the existing data. */
+  /** Resizes the file system so that this much space is free. */
   private static void leaveRoom(Path at, int mebibytes) throws IOException, InterruptedException {
     FileStore store = Files.getFileStore(at);
     long used = (store.getTotalSpace() - store.getUsableSpace()) / Volumes.MIB;
@@ -94,7 +94,8 @@ class ContinuousTroubleTest {
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   @Extra
-  void aFullBackupThatFindsNoSpaceGoesOnWhenThereIsRoom(@TempDir Path directory) throws Exception {
+  void aFullBackupThatRunsOutOfSpaceResumesWhenSpaceIsFreed(@TempDir Path directory)
+      throws Exception {
     leaveRoom(archive, SCARCE_MEBIBYTES);
     Path source = Volumes.make(directory.resolve("plain.img"), 3 * SCARCE_MEBIBYTES, seed);
     group.succeed("volume", "add", "plain", "--kind", "plain", "--device", source.toString());
@@ -116,7 +117,7 @@ class ContinuousTroubleTest {
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   @Extra
-  void aFullArchiveIsSaidAndTakesAllWhenThereIsRoom() throws Exception {
+  void aFullArchiveIsReportedAndCatchesUpWhenSpaceIsFreed() throws Exception {
     try (ContinuousVolume volume = add("archive")) {
       volume.backUp();
       volume.awaitPoints(IMAGES);
@@ -134,14 +135,14 @@ class ContinuousTroubleTest {
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   @Extra
-  void aFullProxyIsSaidAndTakesAllWhenItsArchiveDoes() throws Exception {
+  void aFullProxyIsReportedAndCatchesUpWithItsArchive() throws Exception {
     leaveRoom(archive, PLENTY_MEBIBYTES);
     try (ContinuousVolume volume = add("proxy")) {
       volume.backUp();
       volume.awaitPoints(IMAGES);
       long stopped = group.pid("a0");
       LiveGroup.signal("STOP", stopped);
-      volume.writes().rest(SLOW); // The proxy's disk is full soon, but not the log.
+      volume.writes().rest(SLOW); // The proxy's disk fills up quickly, but the log does not.
       try {
         volume.await(
             "no space at the proxy",
@@ -155,11 +156,11 @@ class ContinuousTroubleTest {
     }
   }
 
-  /** By rule X5: the pass in progress is repeated in a new session. */
+  /** Rule X5: the pass in progress is repeated in a new session. */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   @Extra
-  void aLogThatOverflowsDuringAFullBackupMakesItBeginAgain() throws Exception {
+  void aLogOverflowDuringAFullBackupRestartsTheBackup() throws Exception {
     leaveRoom(archive, PLENTY_MEBIBYTES);
     try (ContinuousVolume volume = add("overflow", "--log-size", "40M")) {
       LiveGroup.Running backup =

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.harness.SteadyClient;
-import io.backstay.harness.WrittenVolume;
+import io.backstay.cli.harness.SteadyClient;
+import io.backstay.cli.harness.WrittenVolume;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
 import io.backstay.seam.Time;
@@ -28,7 +28,7 @@ final class ContinuousVolume extends WrittenVolume {
 
   private static final Duration LOOK_EVERY = Duration.ofMillis(300);
 
-  /** Long enough even if each check takes long, because a server does not answer. */
+  /** Long enough even if every check is slow because a server does not answer. */
   private static final Duration AWAIT_MAX = Duration.ofMinutes(2);
 
   private final LiveGroup group;
@@ -68,7 +68,7 @@ final class ContinuousVolume extends WrittenVolume {
 
   /**
    * Makes a full backup, and waits for its replications to the other archives. They hold a point
-   * until they end.
+   * until they finish.
    */
   void backUp() {
     group.succeed("backup", "full", name);
@@ -108,7 +108,7 @@ final class ContinuousVolume extends WrittenVolume {
       await(archive + " has the end of " + name, () -> newest(archive) >= end);
   }
 
-  /** A condition that will be true sooner or later. */
+  /** A condition that eventually becomes true. */
   interface Condition {
     boolean holds() throws IOException, InterruptedException;
   }
@@ -233,14 +233,14 @@ final class ContinuousVolume extends WrittenVolume {
     group.succeed("export", name, "--close", closed, "--archive", server, "--yes");
   }
 
-  /** Compares an image with the writes until that moment. */
+  /** Compares an image with the writes up to that moment. */
   void assertWritten(Instant moment, byte[] image) throws IOException {
     assertThat(writer().difference(moment, new ByteArrayInputStream(image))).isEmpty();
   }
 
   /**
-   * Uses restores for half of the points and exports for the other half, for each archive in the
-   * same way.
+   * Checks half of the points by restoring them and the other half by exporting them, in the same
+   * way for each archive.
    */
   void assertImagesAreWhatWasWritten(int images, Random random)
       throws IOException, InterruptedException {

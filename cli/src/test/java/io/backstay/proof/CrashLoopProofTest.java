@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.supervisor.ProcessIdentity;
-import io.backstay.supervisor.ProcessTable;
+import io.backstay.host.supervisor.ProcessIdentity;
+import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.twin.Extra;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Rule G6 with real processes: an archive that is killed again and again, or runs out of heap. */
+/** Rule G6 with real processes: an archive that is killed repeatedly, or runs out of heap. */
 @Extra
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class CrashLoopProofTest {
@@ -81,12 +81,12 @@ class CrashLoopProofTest {
     group.succeed("restore", "vol0", "--to", other.toString());
     Volumes.assertSameBytes(source, other);
 
-    awaitWriting(run); // Deaths alone never fail an operation.
+    awaitWriting(run); // Crashes alone never fail an operation.
     assertThat(group.succeed("run", "cancel", run).path("state").asText()).isEqualTo("CANCELLED");
   }
 
   @Test
-  void anArchiveWithoutHeapIsAFindingAndItsWorkCanBeGivenUpWhileItIsDown() throws Exception {
+  void anArchiveOutOfHeapIsAFindingAndItsWorkCanBeCancelledWhileItIsDown() throws Exception {
     String run = startCrawlingRestore("no-heap");
     awaitWriting(run);
     group.succeed("export", "vol0", "--name", "old");
@@ -100,7 +100,7 @@ class CrashLoopProofTest {
     assertThat(finding().path("first").asText()).contains("BACKSTAY_HEAP");
     assertThat(group.backstay("check").exit()).isEqualTo(CRITICAL);
 
-    // Without the worker, only the catalog can tell the archive of the cancellation.
+    // Without the worker, only the catalog can notify the archive of the cancellation.
     long worker = group.pid("w0");
     LiveGroup.signal("STOP", worker);
     try {
@@ -123,7 +123,7 @@ class CrashLoopProofTest {
         .asText();
   }
 
-  /** Waits until the restore has begun, and the present process of the archive works on it. */
+  /** Waits until the restore has started and the archive's current process is working on it. */
   private void awaitWriting(String run) {
     LiveGroup.await(
         "an attempt at " + run,

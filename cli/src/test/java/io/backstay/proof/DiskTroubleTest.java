@@ -25,10 +25,10 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Disks that cannot be read or written. The error is clear, and operations that wait for the disk
- * continue by themselves when it works again.
+ * resume automatically when it recovers.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; its own tests run sequentially
 @Extra
 class DiskTroubleTest {
   private static final int MEBIBYTES = 32;
@@ -44,7 +44,7 @@ class DiskTroubleTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void anUnreadablePlaceIsNamedAndTheBackupGoesOnWhenItIsMended(@TempDir Path directory)
+  void anUnreadableBlockIsNamedAndTheBackupResumesAfterRepair(@TempDir Path directory)
       throws Exception {
     Path image = Volumes.make(directory.resolve("disk.img"), MEBIBYTES, 2);
     Path flag = Files.createFile(directory.resolve("broken"));
@@ -70,13 +70,10 @@ class DiskTroubleTest {
     }
   }
 
-  /**
-   * Rule L4: data that the device did not accept are applied again from the log, by the same
-   * process.
-   */
+  /** Rule L4: the same process reapplies from the log any data that the device did not accept. */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aVolumeWhoseDeviceFailedIsServedAgainWhenItWorks(@TempDir Path directory) throws Exception {
+  void aVolumeIsServedAgainWhenItsFailedDeviceRecovers(@TempDir Path directory) throws Exception {
     Path image = directory.resolve("disk.img");
     try (RandomAccessFile made = new RandomAccessFile(image.toFile(), "rw")) {
       made.setLength(ContinuousVolume.SIZE);

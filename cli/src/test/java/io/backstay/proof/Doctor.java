@@ -20,10 +20,10 @@ final class Doctor {
   private Doctor() {}
 
   /**
-   * Repeats this until nothing is wrong any more.
+   * Repeats until nothing is wrong.
    *
    * @param accepted the only losses that this user accepts
-   * @return the kind of each finding that was treated
+   * @return the kind of each finding that was handled
    */
   static List<String> heal(LiveGroup group, String... accepted)
       throws IOException, InterruptedException {

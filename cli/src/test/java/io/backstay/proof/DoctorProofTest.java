@@ -26,7 +26,7 @@ class DoctorProofTest {
   private static final Duration REST = Duration.ofMillis(20);
 
   @Test
-  void whatDoctorNamesHeals(@TempDir Path directory) throws Exception {
+  void theCommandsThatDoctorSuggestsFixTheProblems(@TempDir Path directory) throws Exception {
     long seed = Sample.seed();
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--archives", "2");

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
-import io.backstay.harness.Answer;
+import io.backstay.cli.harness.Answer;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
@@ -39,7 +39,7 @@ class DrillTest {
   @Sampled
   @ParameterizedTest(allowZeroInvocations = true)
   @MethodSource("kinds")
-  void everyByteIsThereAfterwards(String kind, @TempDir Path directory) throws Exception {
+  void everyByteSurvivesTheDrill(String kind, @TempDir Path directory) throws Exception {
     Assumptions.assumeTrue(System.getenv("BACKSTAY_TEMPORAL") != null, "a Temporal server");
     Answer ran = CommandLines.run(directory, "-o", "json", "drill", kind);
     assertThat(ran.exit()).as(ran.err()).isZero();

@@ -26,24 +26,29 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.api.parallel.ResourceLockTarget;
 
 /**
- * Failures during a backup or restore with real processes. Each time, there is a clear message, and
- * every byte is right in the end.
+ * Failures during a backup or restore with real processes. Each one produces a clear message, and
+ * every byte is correct in the end.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT)
 @ResourceLock(value = FailuresTest.TEMPORAL, mode = READ, target = ResourceLockTarget.CHILDREN)
 @Extra
 class FailuresTest {
-  /** Files and servers that all tests need. One test removes them from the others. */
+  /**
+   * Lock for the files and servers that all tests need. One test makes them unavailable to the
+   * others.
+   */
   static final String TEMPORAL = "Temporal of the group of FailuresTest";
 
   private static final int MEBIBYTES = 48;
   private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
 
-  /** Some seconds, for events that follow immediately after a part is durable. */
+  /**
+   * Makes a transfer last a few seconds, for events that occur right after a part becomes durable.
+   */
   private static final String SLOW = "4MiB/s";
 
-  /** Longer than any command takes, for a run that the test cancels. */
+  /** Makes a transfer outlast any command, for a run that the test cancels. */
   private static final String LASTING = "1MiB/s";
 
   private static final long SOON = 3L * Volumes.MIB;
@@ -114,7 +119,7 @@ class FailuresTest {
   }
 
   @Test
-  void aTerminatedRunIsSupersededAndWhatIsDurableIsAdoptedRuleK2() throws Exception {
+  void aTerminatedRunIsSupersededAndItsDurableDataIsAdoptedRuleK2() throws Exception {
     Volume volume = add();
     LiveGroup.Running first = group.start("backup", "full", volume.name, "--rate-limit", LASTING);
     long durable = Transfers.awaitBackedUp(group, volume.name, SOON);
@@ -132,7 +137,7 @@ class FailuresTest {
   }
 
   @Test
-  void aRunThatIsResetGoesOnWithItsOperationRuleK3() throws Exception {
+  void aResetRunResumesItsOperationRuleK3() throws Exception {
     Volume volume = add();
     LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", SLOW);
     Transfers.awaitBackedUp(group, volume.name, SIZE / 4);
@@ -148,7 +153,7 @@ class FailuresTest {
   }
 
   @Test
-  void aFinishedAddVolumeThatIsResetComesToTheSameResultRuleK3() throws Exception {
+  void aFinishedAddVolumeReturnsTheSameResultAfterAResetRuleK3() throws Exception {
     Volume volume = add();
     String run = "add-volume/" + volume.name;
     JsonNode before = group.succeed("run", "wait", run);
@@ -166,9 +171,9 @@ class FailuresTest {
   /** Twenty seconds in CI, two minutes with {@code --long}. */
   @Test
   @ResourceLock(value = TEMPORAL, mode = READ_WRITE)
-  void theTransferGoesOnWhileTemporalIsAwayRuleK3() throws Exception {
-    int awaySeconds = Boolean.getBoolean("backstay.long") ? 120 : 20;
-    Volume volume = add(awaySeconds + 12);
+  void theTransferContinuesWhileTemporalIsUnreachableRuleK3() throws Exception {
+    int outageSeconds = Boolean.getBoolean("backstay.long") ? 120 : 20;
+    Volume volume = add(outageSeconds + 12);
     LiveGroup.Running command =
         group.start("backup", "full", volume.name, "--rate-limit", "1MiB/s");
     long before = Transfers.awaitBackedUp(group, volume.name, 4L * Volumes.MIB);
@@ -176,8 +181,8 @@ class FailuresTest {
     LiveGroup.signal("STOP", temporal);
     long stopped = System.nanoTime();
     try {
-      Transfers.awaitBackedUp(group, volume.name, before + (long) awaySeconds / 2 * Volumes.MIB);
-      Duration left = Duration.ofSeconds(awaySeconds).minusNanos(System.nanoTime() - stopped);
+      Transfers.awaitBackedUp(group, volume.name, before + (long) outageSeconds / 2 * Volumes.MIB);
+      Duration left = Duration.ofSeconds(outageSeconds).minusNanos(System.nanoTime() - stopped);
       if (left.isPositive()) Time.system().sleep(left);
     } finally {
       LiveGroup.signal("CONT", temporal);
@@ -188,7 +193,7 @@ class FailuresTest {
   }
 
   @Test
-  void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsWhatIsDurableRuleK3()
+  void aCancelledBackupLeavesBothServersSteadyAndTheNextAdoptsItsDurableDataRuleK3()
       throws Exception {
     Volume volume = add();
     LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", LASTING);
@@ -241,7 +246,7 @@ class FailuresTest {
   }
 
   @Test
-  void aSourceThatIsWrittenDuringTheBackupMakesNoPointRuleL10() throws Exception {
+  void aSourceWrittenDuringTheBackupCreatesNoPointRuleL10() throws Exception {
     Volume volume = add();
     LiveGroup.Running command = group.start("backup", "full", volume.name, "--rate-limit", SLOW);
     Transfers.awaitBackedUp(group, volume.name, SIZE / 4);
@@ -259,7 +264,7 @@ class FailuresTest {
   }
 
   @Test
-  void aSourceThatBecameShorterIsRefusedWithBothSizes() throws Exception {
+  void aSourceThatShrankIsRefusedWithBothSizes() throws Exception {
     Volume volume = add();
     try (FileChannel channel = FileChannel.open(volume.source, StandardOpenOption.WRITE)) {
       channel.truncate(SIZE / 2);
@@ -275,7 +280,7 @@ class FailuresTest {
   @Test
   void badInputFromTheTemporalCommandLineEndsInAClearFailureRuleF3() throws Exception {
     assertFails("not valid", "FullBackup", "{\"volum\":\"vol0\"}");
-    assertFails("not a volume name", "FullBackup", "{\"volume\":\"a/b\"}");
+    assertFails("not a valid volume name", "FullBackup", "{\"volume\":\"a/b\"}");
     assertFails("there is no volume", "FullBackup", "{\"volume\":\"nobody\"}");
     assertFails("FullBackup, ", "FulBackup", "{\"volume\":\"vol0\"}");
   }

@@ -15,8 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The servers of today work on with a group of each release (rule N12): every point has the bytes
- * that were written then, {@code doctor} finds nothing, and the next backup succeeds.
+ * Current servers can run a group created by any earlier release (rule N12): every point still has
+ * its original bytes, {@code doctor} finds nothing, and the next backup succeeds.
  */
 @Extra
 class FormerReleasesTest {
@@ -40,7 +40,7 @@ class FormerReleasesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void aGroupThatItMadeWorksOn(String release) throws Exception {
+  void aGroupCreatedByAPreviousReleaseStillWorks(String release) throws Exception {
     LiveGroup.requireTemporal();
     Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "root");
     Path said = scratch.resolve("said");

@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Three hosts, installed from the package, on which commands are typed in the wrong place or at the
- * same time. Reports must be true on each of them (rules N3, N7, N8 and N11).
+ * Three hosts, installed from the package, where commands are run on the wrong host or
+ * concurrently. Reports must be accurate on each host (rules N3, N7, N8 and N11).
  */
 @Extra
 class HostMistakesTest {
@@ -28,7 +28,7 @@ class HostMistakesTest {
 
   @Test
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
-  void mistakesAreHarmlessAndReportsAreTrue() throws Exception {
+  void mistakesAreHarmlessAndReportsAreAccurate() throws Exception {
     try (RealHosts all = RealHosts.fresh(scratch, "h1", "h2", "h3")) {
       hosts = all;
       hosts.givePackage("h1", "h2", "h3");
@@ -85,7 +85,7 @@ class HostMistakesTest {
     assertThat(on("h2", "cat %s/group.json".formatted(GROUP))).isEqualTo(before);
     on("h3", "backstay join " + line);
     assertThat(run("h3", "backstay kit write /kit --passphrase-file /pass").err())
-        .contains("only the first host");
+        .contains("stored only on the first host");
   }
 
   private void answersNameTheirHost() throws Exception {
@@ -94,7 +94,7 @@ class HostMistakesTest {
             on("h1", "backstay export vol --archive a1 --name e", "backstay export vol --close e"))
         .contains("on host h2");
     assertThat(run("h2", "backstay run list").err())
-        .contains("no operator's key", "ssh h1")
+        .contains("no operator key", "ssh h1")
         .doesNotContain("not answer");
   }
 
@@ -110,9 +110,10 @@ class HostMistakesTest {
 
   private void aPolicyCoversEveryCopy() throws Exception {
     assertThat(on("h1", "backstay policy add p --volumes vol --every 1d --keep 14d 2>&1"))
-        .contains("a1 keeps points by the shared policy");
+        .contains("a1 keeps points according to the shared policy");
 
-    assertThat(on("h1", "backstay retain vol --archive a1 --dry-run")).doesNotContain("no policy");
+    assertThat(on("h1", "backstay retain vol --archive a1 --dry-run"))
+        .doesNotContain("no policy", "no retention policy");
     assertThat(run("h1", "backstay doctor").out()).doesNotContain("schedule-", "retention-");
     on("h1", "backstay policy remove p");
   }
@@ -170,7 +171,7 @@ class HostMistakesTest {
 
     assertThat(doctor)
         .containsOnlyOnce("-away")
-        .contains("no server of host h1 answers")
+        .contains("none of the servers on host h1 is responding")
         .containsOnlyOnce("vol: take over")
         .doesNotContain("no other", "ssh h1 backstay restore");
     assertThat(run("h2", "backstay status").out()).doesNotContainPattern("(?m)^temporal .* UP ");
@@ -198,7 +199,7 @@ class HostMistakesTest {
   private void aReturnedHostGetsItsSourceBack(String first) throws Exception {
     hosts.succeed("up", "h1");
     assertThat(run("h1", "backstay up").err())
-        .contains("another host took over", "host invite h1 --storages 1");
+        .contains("another host has taken over", "host invite h1 --storages 1");
     String line = on(first, "backstay host invite h1 --storages 1").strip();
     on(
         "h1",

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.harness.VolumeWriter;
+import io.backstay.cli.harness.VolumeWriter;
 import io.backstay.nbd.NbdClient;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 
-/** A logged volume on one of several hosts, with a client there that writes all the time. */
+/** A logged volume on one of several hosts, with a local client that writes continuously. */
 final class HostVolume implements AutoCloseable {
   private static final int MEBIBYTES = 16;
   private static final long SIZE = (long) MEBIBYTES * Volumes.MIB;
@@ -40,7 +40,7 @@ final class HostVolume implements AutoCloseable {
     this.writer = writer;
   }
 
-  /** Adds the volume, lets the client begin, and makes a full backup at each archive. */
+  /** Adds the volume, starts the client, and makes a full backup at each archive. */
   static HostVolume add(
       RealHosts hosts, String name, String host, String storage, String... archives)
       throws IOException, InterruptedException {
@@ -66,7 +66,7 @@ final class HostVolume implements AutoCloseable {
     return Cbor.json().readTree(hosts.succeed(host, List.of("backstay -o json " + command)));
   }
 
-  /** Waits until each archive can restore what is written now. */
+  /** Waits until each archive can restore everything written so far. */
   void awaitProtected() throws IOException, InterruptedException {
     Instant now = Time.system().now();
     writer.client().awaitMore(1);
@@ -115,9 +115,10 @@ final class HostVolume implements AutoCloseable {
   }
 
   /**
-   * Compares a volume that came back after its host was lost with the last point from before.
+   * Compares a volume that was recovered after the loss of its host with the last point before the
+   * loss.
    *
-   * @return how much of the newest writes is missing
+   * @return the time span of the newest writes that is missing
    */
   Duration assertCameBack(Instant lost, String on) throws IOException, InterruptedException {
     List<Point> points = points(on, archives.getFirst());

@@ -24,12 +24,12 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Invariant 9: if any process is killed at any step of an operation, this costs only time. Each
- * process gets SIGKILL at certain percentages of a full backup and of a restore, and the supervisor
- * starts it again. Each share runs some of these cases. The table is printed at the end.
+ * Invariant 9: killing any process at any step of an operation costs only time. Each process gets
+ * SIGKILL at certain percentages of a full backup and of a restore, and the supervisor restarts it.
+ * Each share of the suite runs some of these cases. The table is printed at the end.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves run sequentially
 @Extra
 class KillMatrixTest {
   private static final int MEBIBYTES = 64;
@@ -78,8 +78,8 @@ class KillMatrixTest {
   @Execution(ExecutionMode.SAME_THREAD)
   @ParameterizedTest(name = "{0}: {1} is killed at {2} percent")
   @MethodSource("kills")
-  void everyByteComesBackAndNothingIsDoneFromTheBeginningAgain(
-      String operation, String party, int percent) throws IOException, InterruptedException {
+  void everyByteIsRestoredAndNoWorkRestartsFromScratch(String operation, String party, int percent)
+      throws IOException, InterruptedException {
     Path target = directory.resolve("restored-" + runs++);
     LiveGroup.Running command =
         operation.equals("backup")

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.harness.WrittenVolume;
+import io.backstay.cli.harness.WrittenVolume;
 import io.backstay.model.RefusalCode;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
@@ -34,10 +34,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Invariant 9 for hash backups, replications and retention (rules H1, R1 and T2): each process gets
- * SIGKILL in the middle, and every byte is right in the end.
+ * SIGKILL in the middle, and every byte is correct in the end.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; the kills themselves run sequentially
 @Extra
 class KilledCopiesTest {
   private static final int MEBIBYTES = 24;
@@ -76,7 +76,7 @@ class KilledCopiesTest {
     return Sample.of(kills, 0).stream();
   }
 
-  /** Writes new bytes to this number of MiB. */
+  /** Overwrites this many MiB with new data. */
   private void write(int mebibytes) throws IOException, InterruptedException {
     for (int i = 0; i < mebibytes; i++) volume.writer().write((long) i * Volumes.MIB, Volumes.MIB);
   }
@@ -93,7 +93,7 @@ class KilledCopiesTest {
   @Execution(ExecutionMode.SAME_THREAD)
   @ParameterizedTest(name = "{0}: {1} is killed at {2} percent")
   @MethodSource("kills")
-  void everyByteIsRight(String operation, String party, int percent)
+  void everyByteIsCorrect(String operation, String party, int percent)
       throws IOException, InterruptedException {
     awaitQuiet();
     write(CHANGED_MEBIBYTES);
@@ -125,7 +125,10 @@ class KilledCopiesTest {
     assertRight(operation.equals("replicate") ? "a1" : "a0");
   }
 
-  /** Returns when the killed server works again, and the replications after a backup are over. */
+  /**
+   * Returns when the killed server is running again and the replications after a backup have
+   * finished.
+   */
   private void awaitQuiet() throws InterruptedException {
     for (int i = 0; i < LOOKS_MAX && !isQuiet(); i++) Time.system().sleep(LiveGroup.ASK_EVERY);
   }
@@ -138,7 +141,7 @@ class KilledCopiesTest {
     return shown.at("/volume/nbdUri").asText().contains("?");
   }
 
-  /** The killed server may continue only now. */
+  /** Retries, because the killed server may still be starting. */
   private JsonNode pointsOnceItServes(String archive) throws InterruptedException {
     String[] list = {"point", "list", "vol0", "--archive", archive};
     LiveGroup.Ran answer = group.backstay(list);
@@ -150,7 +153,7 @@ class KilledCopiesTest {
     return answer.json();
   }
 
-  /** The newest points of an archive. The others were compared when they were new. */
+  /** Checks the newest points of an archive. Older ones were compared when they were new. */
   private void assertRight(String archive) throws IOException, InterruptedException {
     List<Long> gids = new ArrayList<>();
     for (JsonNode point : pointsOnceItServes(archive))

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Invariant 1 with real processes (rules L1 to L4): clients use a logged volume while its storage
- * gets SIGKILL again and again. They reconnect and lose no write. CI kills it three times, {@code
+ * gets SIGKILL repeatedly. They reconnect and lose no write. CI kills it three times, {@code
  * --long} twenty times.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -47,7 +47,7 @@ class KilledStorageTest {
     return show(name).path("nbdUri").asText();
   }
 
-  /** Kills the storage several times, each time after it serves the volume again. */
+  /** Kills the storage several times, waiting each time until it serves the volume again. */
   private void killAgainAndAgain(String volume) throws IOException, InterruptedException {
     for (int i = 0; i < KILLS; i++) {
       group.killAndAwaitNext("s0");
@@ -57,7 +57,7 @@ class KilledStorageTest {
     }
   }
 
-  /** A client that connects while nothing is served gets an error immediately. */
+  /** A client that connects while the volume is not served fails immediately. */
   private void awaitWrites(String volume) throws IOException, InterruptedException {
     while (show(volume).at("/log/usedBytes").asLong() == 0)
       Time.system().sleep(LiveGroup.ASK_EVERY);
@@ -69,7 +69,7 @@ class KilledStorageTest {
 
   @Extra
   @Test
-  void aClientThatWritesSurvivesAllKills() throws Exception {
+  void aWritingClientSurvivesAllKills() throws Exception {
     Path own = Files.createDirectory(directory.resolve("writes"));
     try (NbdDisk disk = NbdDisk.reconnecting(own, volume("writes", "1G"))) {
       Process writes =
@@ -86,7 +86,7 @@ class KilledStorageTest {
 
   @Extra
   @Test
-  void everyWriteThatWasAcknowledgedIsReadBack() throws Exception {
+  void everyAcknowledgedWriteIsReadBack() throws Exception {
     Path own = Files.createDirectory(directory.resolve("fio"));
     try (NbdDisk disk = NbdDisk.reconnecting(own, volume("fio", "1G"))) {
       Process whole = fio(own, disk, "--rw=randwrite", "--do_verify=1");

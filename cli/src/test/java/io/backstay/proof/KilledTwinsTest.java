@@ -40,7 +40,7 @@ class KilledTwinsTest {
 
   @ParameterizedTest(name = "{0} is killed while the target changes")
   @MethodSource("parties")
-  void everyByteIsRight(String party) throws Exception {
+  void everyByteIsCorrect(String party) throws Exception {
     String next = volume.show().path("storage").asText().equals("s0") ? "s1" : "s0";
     LiveGroup.Running command = group.start("target", "set", "vol0", next);
     Transfers.awaitSent(group, next + "/storage", "vol0", 0, command);

@@ -18,10 +18,10 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A group on four hosts, installed from the package, and an operator on a fifth one. Each host
- * loses its power, the network between each two is cut, hosts are upgraded, and two hosts are lost
- * with their disks. Clients write all the time, and all acknowledged data are compared. Prints the
- * times for the table of docs/recovery.md.
+ * A group on four hosts, installed from the package, and an operator on a fifth. Each host loses
+ * power, the network between each pair of hosts is cut, hosts are upgraded, and two hosts are lost
+ * with their disks. Clients write continuously, and all acknowledged data is compared. Prints the
+ * times for the table in docs/recovering-hosts.md.
  */
 @Slow
 @EnabledIfSystemProperty(named = "backstay.long", matches = "true")
@@ -50,7 +50,7 @@ class LostHostsTest {
 
   /** Rules N3, N8 and N11. */
   @Test
-  void everyAcknowledgedByteIsThereAfterEachLoss() throws Exception {
+  void everyAcknowledgedByteSurvivesEachLoss() throws Exception {
     try (RealHosts all = RealHosts.fresh(scratch, "h1", "h2", "h3", "h4", OPERATORS)) {
       hosts = all;
       hosts.givePackage("h1", "h2", "h3", "h4", OPERATORS);
@@ -117,7 +117,7 @@ class LostHostsTest {
     hosts.succeed(OPERATORS, List.of(lines));
   }
 
-  /** Nobody types anything: the group starts with the host. */
+  /** No command is needed: the group starts when the host boots. */
   private void restart(String host) throws IOException, InterruptedException {
     hosts.succeed("kill", host);
     hosts.succeed("up", host);
@@ -145,12 +145,13 @@ class LostHostsTest {
     awaitHealthy("h1");
   }
 
-  /** The later version is the same program with another build id (rule N12). */
+  /** The later version is the same program with a different build id (rule N12). */
   private void upgrade() throws IOException, InterruptedException {
     String upgrade = "backstay host upgrade --yes";
     String build = "/usr/lib/backstay/.app/current/build";
     String install = "cp -n %1$s /former; echo 11111111 >%1$s".formatted(build);
-    assertThat(hosts.run("h2", install, upgrade).err()).contains("h1 has the catalog");
+    assertThat(hosts.run("h2", install, upgrade).err())
+        .contains("the catalog's host, h1, is running a different version");
     hosts.succeed("h4", List.of("backstay down"));
     assertThat(hosts.run("h1", install, upgrade).err()).contains("a3 on h4 does not answer");
     hosts.succeed("h4", List.of("backstay up"));
@@ -161,14 +162,14 @@ class LostHostsTest {
         .doesNotContain("on h2");
     awaitHealthy("h1");
 
-    for (String host : List.of("h2", "h1")) // back to the former version
+    for (String host : List.of("h2", "h1")) // back to the previous version
     hosts.succeed(host, List.of("cp /former " + build, "backstay server restart --yes"));
     assertThat(hosts.succeed("h1", List.of("backstay -o json server list")))
         .doesNotContain("11111111");
     awaitHealthy("h1");
   }
 
-  /** A new machine gets the name of the lost one. */
+  /** A new host takes the name of the lost one. */
   private void replace(HostVolume lost) throws IOException, InterruptedException {
     Instant at = lose("h2", lost);
     hosts.succeed("up", "h2");

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.command.Tools;
+import io.backstay.device.Tools;
 import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,7 +23,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Each part of a volume exists twice: storage, proxy and archive. For each pair of servers, one
  * volume loses its files at both, while its newest write is still at a proxy. One {@code recover
- * run} must bring back every byte that a copy still had, and name what is gone (rules P6 and P13).
+ * run} must recover every byte that some copy still had, and report what is lost (rules P6 and
+ * P13).
  */
 @Extra
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -32,7 +33,7 @@ class LostPairsTest {
   private static final List<String> ARCHIVES = List.of("a0", "a1");
   private static final int MIB = 1 << 20;
 
-  /** Loses the storage's files, and at the primary archive only the diffs. */
+  /** This volume loses the storage's files and, at the primary archive, only the diffs. */
   private static final String DIFFS = "s0-s1-diffs";
 
   private final Tools tools = new Tools(System.getenv("PATH"));
@@ -128,7 +129,7 @@ class LostPairsTest {
                 "servers/%s/%s/volumes/%s"
                     .formatted(part.equals("diffs") ? "a0" : part, role, volume));
     if (part.equals("diffs")) files = files.resolve("diffs");
-    // The second proxy has no files of a volume while the first one works.
+    // The second proxy has no files for a volume as long as the first one is working.
     if (!part.equals("p1") || Files.exists(files))
       Files.move(files, directory.resolve(volume + "." + part));
   }
@@ -147,7 +148,7 @@ class LostPairsTest {
 
     LiveGroup.Ran recovery = group.backstay("recover", "run", volume, "--yes", "--max-wait", "2m");
 
-    // Findings about this machine, such as a disk that other programs fill, do not count.
+    // Findings about this host, such as a disk that other programs fill, do not count.
     LiveGroup.Ran doctor = group.backstay("doctor", volume);
     assertThat(recovery.json().path("proven").asBoolean(true)).as("%s", recovery).isTrue();
     assertThat(recovery.exit()).as("%s%n%s", recovery, doctor).isIn(0, 10);
@@ -170,7 +171,7 @@ class LostPairsTest {
     String lost = recovery.json().path("lost").toString();
     assertThat(lost.contains("all earlier points")).as(lost).isEqualTo(losesHistory);
     assertThat(lost.contains("writes after")).as(lost).isEqualTo(volume.startsWith("s0-s1"));
-    assertThat(lost.contains("starts empty")).as(lost).isEqualTo(volume.startsWith("s"));
+    assertThat(lost.contains("starts out empty")).as(lost).isEqualTo(volume.startsWith("s"));
     if (volume.matches("p1-a.")) assertThat(lost).isEmpty();
   }
 

@@ -13,9 +13,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A volume as an ordinary disk of this machine, without the kernel's nbd module. nbdkit with its
- * nbd plugin and retry filter reconnects after a crash of the storage. nbdfuse shows its socket as
- * a file, and a loop device makes a disk from the file.
+ * A volume as an ordinary disk of this host, without the kernel's nbd module. nbdkit with its nbd
+ * plugin and retry filter reconnects after a crash of the storage. nbdfuse exposes its socket as a
+ * file, and a loop device makes a disk from the file.
  */
 final class NbdDisk implements AutoCloseable {
   private static final Duration LOOK_EVERY = Duration.ofMillis(20);
@@ -29,9 +29,9 @@ final class NbdDisk implements AutoCloseable {
   }
 
   /**
-   * Starts a client that reconnects, and that has its own socket.
+   * Starts a reconnecting client with its own socket.
    *
-   * @param directory an empty one
+   * @param directory an empty directory
    */
   static NbdDisk reconnecting(Path directory, String nbdUri)
       throws IOException, InterruptedException {
@@ -60,7 +60,7 @@ final class NbdDisk implements AutoCloseable {
     return "nbd+unix://?socket=" + socket();
   }
 
-  /** Shows it as a loop device. */
+  /** Attaches the volume as a loop device. */
   String attach() throws IOException, InterruptedException {
     Path mount = Files.createDirectory(directory.resolve("m"));
     start("nbdfuse", mount.resolve("disk").toString(), uri());

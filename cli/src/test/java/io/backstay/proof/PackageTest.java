@@ -15,7 +15,7 @@ class PackageTest {
 
   /** Rules N11 and N12. */
   @Test
-  void aFreshHostHasARestorablePointAndStartsItsGroupAgain() throws Exception {
+  void aFreshHostHasARestorablePointAndRestartsItsGroup() throws Exception {
     try (RealHosts hosts = RealHosts.fresh(scratch, "h1")) {
       hosts.givePackage("h1");
       String first =
@@ -59,8 +59,8 @@ class PackageTest {
                   "test \"$(storage)\" != \"$before\"",
                   "backstay host upgrade --finish",
                   "before=$(storage)",
-                  "systemctl stop backstay-a0.slice", // what systemd does when a0 has no memory
-                  // left
+                  "systemctl stop backstay-a0.slice", // what systemd does when a0 runs out of
+                  // memory
                   "test \"$(storage)\" = \"$before\" && echo a0 is a unit of its own",
                   "dpkg --remove backstay",
                   "ls /var/lib/backstay/group/servers"));

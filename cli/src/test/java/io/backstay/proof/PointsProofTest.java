@@ -39,7 +39,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * image is compared with the recorded writes.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Execution(ExecutionMode.CONCURRENT) // with other classes; its tests one after the other
+@Execution(ExecutionMode.CONCURRENT) // with other classes; its own tests run sequentially
 @Timeout(value = 4, unit = TimeUnit.MINUTES)
 @Extra
 class PointsProofTest {
@@ -104,7 +104,7 @@ class PointsProofTest {
     }
   }
 
-  /** Rule K9: before, this command changed a point, and only 'verify' detected that. */
+  /** Rule K9. Regression test: this command changed a point, and only 'verify' detected it. */
   private void assertNobodyWritesTo(String used) {
     String path = group.directory().resolve(used).toString();
     LiveGroup.Ran restored =
@@ -134,7 +134,7 @@ class PointsProofTest {
    */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void anExportIsThereAtOnceAndStaysWhatItIsWhileItsChainIsFolded() throws Exception {
+  void anExportIsAvailableImmediatelyAndUnchangedWhileItsChainIsCompacted() throws Exception {
     try (ContinuousVolume volume = add("folded", "a0")) {
       List<Point> points = volume.points("a0");
       Point base = points.get(1);
@@ -168,7 +168,7 @@ class PointsProofTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aWritableExportHasItsOwnBytesAlsoAfterItsArchiveDiedAndLeavesThePointAsItIs()
+  void aWritableExportKeepsItsWritesAfterAnArchiveCrashAndLeavesThePointUnchanged()
       throws Exception {
     try (ContinuousVolume volume = add("lab", "a0")) {
       Point point = volume.points("a0").get(2);
@@ -200,7 +200,7 @@ class PointsProofTest {
     try (RawClient client = ContinuousVolume.client(export)) {
       return client.read(0, 512).length > 0;
     } catch (IOException e) {
-      return false; // The socket exists, but nobody answers yet.
+      return false; // The socket exists, but nothing answers yet.
     }
   }
 
@@ -209,7 +209,7 @@ class PointsProofTest {
    */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aRottenDiffIsRefusedAndNamedAndTheOtherArchiveRestores() throws Exception {
+  void aCorruptDiffIsRefusedAndNamedAndTheOtherArchiveRestores() throws Exception {
     try (ContinuousVolume volume = add("rotten", "a0", "a1")) {
       volume.end();
       List<Point> points = volume.points("a0");
@@ -252,7 +252,7 @@ class PointsProofTest {
   /** Rule X3: a foreign file never counts as a diff, and is never deleted. */
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void whatDoesNotBelongAmongTheDiffsIsLeftAloneAndNamed() throws Exception {
+  void foreignFilesAmongTheDiffsAreReportedAndLeftAlone() throws Exception {
     try (ContinuousVolume volume = add("strange", "a0")) {
       volume.end();
       Path diffs = volume.at("a0", "archive").resolve("diffs");

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 
 /**
- * Debian machines with systemd, an address and a disk of their own, which deployment/hosts boots on
- * this one. They see what is built here.
+ * Debian hosts, each with systemd and its own address and disk, which deployment/hosts boots on
+ * this host. They can see the local build.
  */
 final class RealHosts implements AutoCloseable {
   private static final List<String> PROGRAMS = List.of("debootstrap", "systemd-nspawn", "nft");
@@ -83,7 +83,7 @@ final class RealHosts implements AutoCloseable {
     }
   }
 
-  /** Lines of a shell, which ends with the first one that fails. */
+  /** Runs shell lines, stopping at the first one that fails. */
   Answer run(String host, String... lines) throws IOException, InterruptedException {
     if (!seeBuild) {
       String installed = "set -e\nexport BACKSTAY_NO_TRAINING=1\n" + String.join("\n", lines);
@@ -102,12 +102,12 @@ final class RealHosts implements AutoCloseable {
     return call("run", host, "bash", "-c", script);
   }
 
-  /** The same, and all of them succeed. */
+  /** Like {@link #run}, but all lines must succeed. */
   String succeed(String host, List<String> lines) throws IOException, InterruptedException {
     return succeeded(run(host, lines.toArray(String[]::new)));
   }
 
-  /** Of deployment/hosts. */
+  /** Runs deployment/hosts with these arguments; it must succeed. */
   void succeed(String... arguments) throws IOException, InterruptedException {
     succeeded(call(arguments));
   }
@@ -140,7 +140,7 @@ final class RealHosts implements AutoCloseable {
         .collect(Collectors.joining(" "));
   }
 
-  /** A file of a host that runs, as this machine sees it. The path changes with each boot. */
+  /** The path of a running host's file, as seen from this host. It changes with each boot. */
   Path at(String host, String path) throws IOException {
     Path hosts = Path.of("/var", "tmp", name); // deployment/hosts
     String pid = Files.readString(hosts.resolve(host).resolve("pid")).strip();

@@ -3,7 +3,7 @@ package io.backstay.proof;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.group.Launch;
+import io.backstay.host.group.Launch;
 import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,7 +95,7 @@ class RecipesTest {
   /** Numbers differ between runs, and so does the distance from the point to the requested time. */
   private static String withoutMeasurements(String line) {
     if (!line.contains("vol1") && !line.contains("gid")) return line;
-    return line.replaceAll(", [^,]* before [^,)]*(, nothing was written between)?", "")
+    return line.replaceAll(", [^,]* before [^,)]*(, with no writes in between)?", "")
         .replaceAll("[-+]?\\d[\\d.]*( [KMG]?i?B)?", "N");
   }
 

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * There are two servers of each kind, a client writes all the time, and each server is lost or
+ * There are two servers of each kind, a client writes continuously, and each server is lost or
  * replaced in turn (rules R6, R8 and R9). Afterwards, all copies have the same bytes.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -56,7 +56,7 @@ class ReplacedServersTest {
 
   @Order(1)
   @Test
-  void eachServerIsLostAndCompleteAgain() throws Exception {
+  void eachServerIsLostAndFullyRecovered() throws Exception {
     for (String server : List.of("p0", "a1", "s1", "a0", "p1", "s0")) {
       long begun = System.nanoTime();
       lose(server);
@@ -68,7 +68,7 @@ class ReplacedServersTest {
     assertAllAreEqual("s0", "s1");
   }
 
-  /** The old servers come back late and change nothing. A process dies in the middle. */
+  /** The old servers return late and change nothing. A process dies in the middle. */
   @Order(2)
   @Test
   void eachServerIsReplacedByANewOne() throws Exception {
@@ -91,7 +91,7 @@ class ReplacedServersTest {
     assertThat(volume.show().path("archives")).hasSize(2);
   }
 
-  /** The old server is not reachable until it is replaced. */
+  /** Replaces a server that stays unreachable until the replacement is done. */
   private void replaceAway(String what, String old, String next, String... command)
       throws Exception {
     long pid = group.pid(old);

@@ -8,14 +8,17 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The first host is reset to a snapshot, with its catalog and all copies of it there (rule N1). */
+/**
+ * The first host is rolled back to a snapshot, including its catalog and all local copies of the
+ * catalog (rule N1).
+ */
 @Extra
 class ResetHostTest {
   private static final String DIRECTORY = "~/.local/share/backstay";
   private static final String RESET =
       "find %1$s -mindepth 1 -delete; tar -C %1$s -xf /snapshot".formatted(DIRECTORY);
 
-  /** The servers of h2 notice it when they read the catalog the next time. */
+  /** The servers on h2 notice the rollback the next time they read the catalog. */
   private static final String AWAIT_FINDING =
       "for _ in $(seq 60); do backstay doctor >found || true; grep -q catalog-old found && break; sleep 1; done; cat found";
 
@@ -46,14 +49,14 @@ class ResetHostTest {
               RESET));
       assertThat(hosts.run("h1", "backstay up").err()).contains("older than the copies");
 
-      // This time, h2 cannot be asked at the start.
+      // This time, h2 is unreachable at startup.
       hosts.succeed("cut", "h1", "h2");
       hosts.succeed("h1", List.of(RESET, "backstay up"));
       hosts.succeed("join", "h1", "h2");
       String found = hosts.succeed("h1", List.of(AWAIT_FINDING));
       assertThat(found).contains("c0: catalog-old").doesNotContain("volume adopt");
       assertThat(hosts.run("h1", "backstay recover run --yes").err())
-          .contains("c0 begins with its copy", "backstay replicate later --to a0");
+          .contains("c0 is starting from a copy", "backstay replicate later --to a0");
       hosts.succeed(
           "h1",
           List.of("backstay backup hash later", "backstay restore later --to h2:/srv/back.img"));

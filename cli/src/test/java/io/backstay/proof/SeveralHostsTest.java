@@ -43,7 +43,7 @@ class SeveralHostsTest {
       assertThat(other.exit()).as("another key: %s", other).isEqualTo(12);
       assertThat(other.err()).doesNotContain(line);
 
-      hosts.succeed( // rule N9: the other worker does it
+      hosts.succeed( // rule N9: the other worker does the work
           "h1",
           List.of(
               "kill -STOP $(pgrep -f '[s]erver supervise')",
@@ -59,13 +59,13 @@ class SeveralHostsTest {
 
       hosts.succeed("up", "h2");
       assertThat(hosts.succeed("h2", List.of("backstay up", "backstay status")))
-          .contains("administered on host h1", "vol0");
+          .contains("administered from host h1", "vol0");
       hosts.succeed("h1", List.of("backstay primary set vol0 a1"));
       String bytes = hosts.succeed("h1", List.of("sha256sum <disk.img"));
 
       String takeOver = "backstay kit restore --passphrase-file pass";
       assertThat(hosts.run("h2", "echo 'a long passphrase' >pass", takeOver).err())
-          .contains("the first host of the group works");
+          .contains("the first host of the group is still running");
 
       hosts.succeed("kill", "h1");
       hosts.succeed("h2", List.of(takeOver, "backstay recover run --yes"));
@@ -74,7 +74,7 @@ class SeveralHostsTest {
       hosts.succeed("up", "h1");
       RealHosts.Answer former = hosts.run("h1", "backstay up");
       assertThat(former.exit()).as("two catalogs: %s", former).isEqualTo(4);
-      assertThat(former.err()).contains("another host took over");
+      assertThat(former.err()).contains("another host has taken over");
     }
   }
 }

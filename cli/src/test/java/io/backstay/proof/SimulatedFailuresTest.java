@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.terminal.Schema;
+import io.backstay.cli.terminal.Schema;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import java.nio.file.Path;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Failures that somebody simulates in a running group, and that end by themselves (rule P18). */
+/** Simulated failures in a running group, which end automatically (rule P18). */
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
 @Extra
 class SimulatedFailuresTest {
@@ -25,7 +25,7 @@ class SimulatedFailuresTest {
   private static final Duration REST = Duration.ofMillis(20);
 
   @Test
-  void theyEndAndNothingIsLost(@TempDir Path directory) throws Exception {
+  void simulatedFailuresEndAndNothingIsLost(@TempDir Path directory) throws Exception {
     long seed = Sample.seed();
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--test");
@@ -38,7 +38,7 @@ class SimulatedFailuresTest {
       simulate(group, "fail-server", "a0", "--duration", "10s");
       volume.await(
           "another process of a0",
-          () -> group.process("a0").filter(its -> its.pid() != killed).isPresent());
+          () -> group.process("a0").filter(process -> process.pid() != killed).isPresent());
       group.kill("supervisor");
       awaitEnd(group, volume);
       group.succeed("up");

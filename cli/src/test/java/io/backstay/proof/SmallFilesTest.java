@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Small files of a group are lost or damaged, as in the table of docs/recovery.md, and the process
- * that needs them dies. Afterwards, {@code recover run} has repaired everything.
+ * Small files of a group are lost or damaged, as in the table of docs/recovery.md, and the
+ * process that needs them dies. {@code recover run} then repairs everything.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
@@ -54,7 +54,7 @@ class SmallFilesTest {
   }
 
   @Test
-  void filesOfTheGroupAndOfServersComeBack() throws Exception {
+  void groupAndServerFilesAreRestored() throws Exception {
     for (String name :
         List.of(
             "servers/a0/identity", "configs/a0.json", "certs/a0.key", "servers/a0/catalog-copy")) {
@@ -69,7 +69,7 @@ class SmallFilesTest {
   }
 
   @Test
-  void aCatalogWithoutSnapshotsBeginsWithTheCopyOfAnotherServer() throws Exception {
+  void aCatalogWithoutSnapshotsStartsFromAnotherServersCopy() throws Exception {
     kill("c0"); // The next log has no entries.
     group.succeed("up");
     try (Stream<Path> files = Files.list(at("servers/c0/catalog"))) {
@@ -81,7 +81,7 @@ class SmallFilesTest {
   }
 
   @Test
-  void aDamagedDatabaseOfTemporalIsReplaced() throws Exception {
+  void aDamagedTemporalDatabaseIsReplaced() throws Exception {
     Path database = at("temporal/state.db");
     byte[] content = Files.readAllBytes(database);
     kill("temporal");

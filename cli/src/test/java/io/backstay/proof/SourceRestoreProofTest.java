@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.cli.terminal.Schema;
 import io.backstay.seam.Time;
-import io.backstay.terminal.Schema;
 import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,7 +56,7 @@ class SourceRestoreProofTest {
     return files;
   }
 
-  /** A killed storage needs a moment until it serves the volume again. */
+  /** A killed storage needs a moment before it serves the volume again. */
   private String uri() throws IOException, InterruptedException {
     while (true) {
       JsonNode uri = group.succeed("volume", "show", "vol0").path("volume").path("nbdUri");
@@ -82,8 +82,8 @@ class SourceRestoreProofTest {
   }
 
   /**
-   * Kills the storage, then the archive, in the middle of the restore. On a fast machine, the
-   * restore may already be over; that must do no harm, either.
+   * Kills the storage, then the archive, in the middle of the restore. On a fast host, the restore
+   * may already have finished; the kills must be harmless then too.
    */
   private JsonNode restore(String... which) throws IOException, InterruptedException {
     List<String> line = new ArrayList<>(List.of("restore", "vol0", "--in-place", "--yes"));
@@ -110,7 +110,7 @@ class SourceRestoreProofTest {
 
   /** Includes the writes after the last backup. */
   @Test
-  void aDeletedVolumeComesBack() throws Exception {
+  void aDeletedVolumeIsRecovered() throws Exception {
     Path files = files("last");
     write(files);
     Files.delete(group.directory().resolve("servers/s0/storage/volumes/vol0/data"));
@@ -133,7 +133,7 @@ class SourceRestoreProofTest {
   }
 
   @Test
-  void aMistakeIsUndoneAndThatToo() throws Exception {
+  void aMistakeIsRolledBackAndSoIsTheRollback() throws Exception {
     Path right = files("right");
     write(right);
     group.succeed("snapshot", "take", "vol0", "--label", "right");

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.cli.LiveGroup;
-import io.backstay.group.GroupOptions;
-import io.backstay.group.Layout;
-import io.backstay.group.Setup;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.Setup;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
 import io.backstay.wire.Cbor;
@@ -30,8 +30,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Another program answers at the archive's address, or uses its name. The servers refuse it and
- * report the reason, nothing hangs, and everything continues when the right archive is back (rules
- * K1, K5).
+ * report the reason, nothing hangs, and everything resumes when the real archive returns (rules K1,
+ * K5).
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.CONCURRENT)
@@ -78,7 +78,7 @@ class StrangersTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void aServerWithTheCertificateOfAnotherIsNotTheArchiveRuleK5() throws Exception {
+  void aServerWithAnotherServersCertificateIsNotAcceptedAsTheArchiveRuleK5() throws Exception {
     ObjectNode config = atTheArchivesAddress(configuration("a0"));
     JsonNode storage = Cbor.json().readTree(configuration("s0").toFile());
     config.set("certificateFile", storage.path("certificateFile"));
@@ -93,7 +93,7 @@ class StrangersTest {
     // A server also keeps the identity of its directory next to its configuration.
     Path own = Files.createDirectory(directory.resolve("stranger-of-" + volume));
     Path file = Files.writeString(own.resolve("a0.json"), stranger.toString());
-    LiveGroup.signal("STOP", supervisor); // The supervisor would start the right server again.
+    LiveGroup.signal("STOP", supervisor); // The supervisor would restart the real server.
     LiveGroup.Running impostor = null;
     LiveGroup.Running backup;
     try {
@@ -120,11 +120,11 @@ class StrangersTest {
   }
 
   /**
-   * Even with the program and all addresses, but without a key, nobody can connect: Temporal's
-   * tasks would run as root.
+   * Knowing the program and all addresses must not be enough to connect without a key, because
+   * Temporal's tasks would run as root.
    */
   @Test
-  void anotherUserOfThisMachineReachesNothingAtTemporalRuleU1() throws Exception {
+  void anotherUserOnThisHostCannotAccessTemporalRuleU1() throws Exception {
     Assumptions.assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     Path program = directory.resolve("temporal");
     Files.copy(Path.of(System.getenv("BACKSTAY_TEMPORAL")), program);
@@ -176,7 +176,7 @@ class StrangersTest {
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
-  void whoeverAsksWithTheCertificateOfAnotherGroupIsAnsweredNothingRuleK5() throws Exception {
+  void aCallerWithAnotherGroupsCertificateGetsNoAnswerRuleK5() throws Exception {
     Path asking = Files.createDirectories(directory.resolve("asking"));
     Files.copy(group.directory().resolve("group.json"), asking.resolve("group.json"));
     Layout other = new Layout(directory.resolve("asking-other"));
@@ -193,6 +193,6 @@ class StrangersTest {
     }
     assertThat(Files.readString(group.directory().resolve("logs/c0.log")))
         .as("the catalog is asked first")
-        .contains("closed: it refuses the connection");
+        .contains("closed: it refused the connection");
   }
 }

@@ -45,7 +45,7 @@ final class TemporalCluster implements AutoCloseable {
   /**
    * Skips the test if there is no PostgreSQL.
    *
-   * @param group authority of the group that uses the cluster
+   * @param group the authority of the group that uses the cluster
    */
   static TemporalCluster start(Path directory, Path group) throws Exception {
     String programs = NbdDisk.out("ls -d /usr/lib/postgresql/*/bin 2>/dev/null | tail -1").strip();
@@ -62,19 +62,19 @@ final class TemporalCluster implements AutoCloseable {
     return cluster;
   }
 
-  /** Temporal stores the port in a column of PostgreSQL that has room for 32767. */
+  /** Temporal stores the port in a PostgreSQL column whose maximum is 32767. */
   private static int free() throws IOException {
     while (true) {
       int port = ThreadLocalRandom.current().nextInt(20_000, 32_768);
       try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
         return socket.getLocalPort();
       } catch (BindException e) {
-        // Another program has it.
+        // Another program is using this port.
       }
     }
   }
 
-  /** Ports, paths and a few shards instead of many, which take longer to start. */
+  /** Sets ports and paths, and uses only a few shards, because many take longer to start. */
   private void configure(Path group) throws IOException {
     Path example =
         Path.of(System.getProperty("backstay.root", ".."), "deployment/temporal/cluster.yaml");

@@ -24,7 +24,7 @@ class TemporalClusterTest {
   }
 
   @Test
-  void aGroupMovesThereAndItsRunsSurviveTheDeathOfServerAndDatabase() throws Exception {
+  void aGroupMovesToAClusterAndItsRunsSurviveServerAndDatabaseCrashes() throws Exception {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"));
         TemporalCluster cluster =
             TemporalCluster.start(
@@ -33,7 +33,7 @@ class TemporalClusterTest {
       group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       String[] check = line(cluster.options(), "temporal", "check", cluster.address());
       JsonNode first = group.backstay(check).json();
-      while (first.at("/findings/0/next").isTextual()) { // it does not serve yet
+      while (first.at("/findings/0/next").isTextual()) { // not serving yet
         Time.system().sleep(LiveGroup.ASK_EVERY);
         first = group.backstay(check).json();
       }
@@ -41,7 +41,7 @@ class TemporalClusterTest {
           .as("%s", first)
           .contains("temporal operator namespace create --namespace backstay-g");
 
-      // Running work ends where it began.
+      // Running work finishes on the Temporal server where it started.
       LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
       Transfers.awaitBackedUp(group, "vol0", 1);
       LiveGroup.Ran moved =
@@ -61,7 +61,7 @@ class TemporalClusterTest {
               "backstay-gffffffff");
       assertThat(group.backstay(foreign).json().at("/findings/2/next").asText())
           .as("a namespace of another group")
-          .contains("choose another one");
+          .contains("choose another namespace");
 
       LiveGroup.Running backup = group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
       Transfers.awaitBackedUp(group, "vol0", 8 * Volumes.MIB);

@@ -31,7 +31,9 @@ class TemporalMoveTest {
 
   @TempDir private Path directory;
 
-  /** The server, with an authority of its own. It trusts the members of the group, too. */
+  /**
+   * Configures the server with its own authority. The server also trusts the members of the group.
+   */
   private String configure(Path group) throws IOException {
     CertificateAuthority.openOrCreate(directory, "cluster", Time.system())
         .issue("server", Role.OPERATOR, directory, NAME);
@@ -70,7 +72,7 @@ class TemporalMoveTest {
   }
 
   @Test
-  void runningWorkEndsWhereItBeganAndLaterRunsSurviveTheDeathOfTheNewServer() throws Exception {
+  void runningWorkFinishesOnTheOldServerAndLaterRunsSurviveACrashOfTheNewOne() throws Exception {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
       String address = configure(group.directory().resolve("ca/ca.crt"));
       Process server = serve();
@@ -80,7 +82,7 @@ class TemporalMoveTest {
         List<String> there =
             List.of(address, "--name", NAME, "--ca", directory.resolve("ca.crt").toString());
         JsonNode found = group.backstay(line(there, "temporal", "check")).json().path("findings");
-        while (found.size() == 1) { // it does not serve yet
+        while (found.size() == 1) { // not serving yet
           Time.system().sleep(LiveGroup.ASK_EVERY);
           found = group.backstay(line(there, "temporal", "check")).json().path("findings");
         }

@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How far the servers of a group are, according to their own files, so that no server is asked. */
+/** The progress of a group's servers, read from their files so that no server has to be queried. */
 final class Transfers {
   private static final Duration WAIT_MAX = Duration.ofMinutes(4);
   private static final Duration LOOK_EVERY = Duration.ofMillis(50);
@@ -61,9 +61,9 @@ final class Transfers {
   }
 
   /**
-   * Waits until an operation has sent this number of bytes, or until the command is over.
+   * Waits until an operation has sent this number of bytes, or until the command has finished.
    *
-   * @param server as its directory is called, such as {@code a0/archive}
+   * @param server the name of its directory, such as {@code a0/archive}
    */
   static void awaitSent(
       LiveGroup group, String server, String volume, long bytes, LiveGroup.Running command)
@@ -103,7 +103,7 @@ final class Transfers {
         group.directory().resolve("servers/%s/volumes/%s/metadata".formatted(server, volume)));
   }
 
-  /** Reads a metadata file. Such files are always replaced as a whole. */
+  /** Reads a metadata file. Such files are always replaced atomically. */
   private static JsonNode metadata(Path file) throws IOException {
     if (!Files.exists(file)) return Cbor.json().createObjectNode();
     String text = Files.readString(file);

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Random;
 
-/** Sources whose content can be generated again from a seed. */
+/** Sources whose content can be regenerated from a seed. */
 final class Volumes {
   static final int MIB = 1 << 20;
 

@@ -37,16 +37,16 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Each file of a volume at an archive and a proxy is missing, empty, truncated, or has a wrong bit
- * when the server starts. The server still serves all volumes, and the commands of {@code doctor}
- * restore every point (rule P19).
+ * Each file of a volume at an archive and a proxy is missing, empty, truncated, or has a flipped
+ * bit when the server starts. The server still serves all volumes, and the commands of {@code
+ * doctor} restore every point (rule P19).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class DamagedFilesTest {
   private static final String VOLUME = "/state/volumes/vol0";
   private static final int STEPS_MAX = 6;
 
-  /** Patterns for their names, below the directory of the volume. */
+  /** Patterns for the file names, relative to the volume's directory. */
   private static final List<List<String>> FILES =
       List.of(
           List.of("", "metadata"),
@@ -95,32 +95,32 @@ class DamagedFilesTest {
 
   @ParameterizedTest
   @MethodSource("damages")
-  void whateverHappensToAFileOfAnArchiveAllPointsComeBack(
+  void allPointsAreRecoveredAfterAnyDamageToAnArchiveFile(
       String below, String name, FileDamage damage) throws Exception {
-    try (FailingGroup its = base.twin()) {
-      its.change();
-      its.awaitDelivery(List.of("a0", "a1"));
-      List<Long> before = its.group.points().stream().map(Point::gid).toList();
-      its.group.archive.die();
-      Directory directory = its.group.archive.disk.directory(VOLUME + below);
+    try (FailingGroup failing = base.twin()) {
+      failing.change();
+      failing.awaitDelivery(List.of("a0", "a1"));
+      List<Long> before = failing.group.points().stream().map(Point::gid).toList();
+      failing.group.archive.die();
+      Directory directory = failing.group.archive.disk.directory(VOLUME + below);
       damage.on(directory, newest(directory, name));
-      its.group.archive.start();
-      for (Point point : its.group.points()) verify(its, point.gid());
-      List<String> steps = recover(its);
-      assertThat(its.group.points())
+      failing.group.archive.start();
+      for (Point point : failing.group.points()) verify(failing, point.gid());
+      List<String> steps = recover(failing);
+      assertThat(failing.group.points())
           .as("after %s", steps)
           .extracting(Point::gid)
           .containsAll(before);
-      assertAllRestored(its);
+      assertAllRestored(failing);
     }
   }
 
-  /** Solves whatever the diagnosis finds. */
-  private static void verify(FailingGroup its, long gid) throws Exception {
+  /** Verifies a point, which may be unreachable. */
+  private static void verify(FailingGroup failing, long gid) throws Exception {
     String operation = "verify%d/a0".formatted(gid);
     try {
-      its.group.archive.start(operation, 0, new Work.Verify(gid, 0));
-      its.group.archive.await(operation);
+      failing.group.archive.start(operation, 0, new Work.Verify(gid, 0));
+      failing.group.archive.await(operation);
     } catch (RefusedException e) {
       assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
     }
@@ -133,62 +133,62 @@ class DamagedFilesTest {
   }
 
   /**
-   * Changes that no archive has yet may be lost with a file, but later changes never wait for them.
+   * Changes that no archive has yet may be lost with a file, but they never block later changes.
    */
   @ParameterizedTest
   @MethodSource("damagesOfProxies")
-  void whateverHappensToAFileOfAProxyTheBackupContinues(
-      String below, String name, FileDamage damage) throws Exception {
-    try (FailingGroup its = base.twin()) {
-      its.group.archive.die();
-      its.group.otherArchive.die();
-      for (int i = 0; i < 3; i++) its.change();
-      its.awaitSent();
-      its.group.proxy.die();
-      Directory directory = its.group.proxy.disk.directory(VOLUME + below);
+  void theBackupContinuesAfterAnyDamageToAProxyFile(String below, String name, FileDamage damage)
+      throws Exception {
+    try (FailingGroup failing = base.twin()) {
+      failing.group.archive.die();
+      failing.group.otherArchive.die();
+      for (int i = 0; i < 3; i++) failing.change();
+      failing.awaitSent();
+      failing.group.proxy.die();
+      Directory directory = failing.group.proxy.disk.directory(VOLUME + below);
       damage.on(directory, newest(directory, name));
-      its.group.proxy.start();
-      its.group.archive.start();
-      its.group.otherArchive.start();
-      its.change();
-      its.awaitSent();
-      LoggedSource.await(() -> !its.isUnderWay());
-      recover(its);
-      its.change();
-      its.awaitDelivery(List.of("a0", "a1"));
-      its.source.assertRestored(its.source.newest());
+      failing.group.proxy.start();
+      failing.group.archive.start();
+      failing.group.otherArchive.start();
+      failing.change();
+      failing.awaitSent();
+      LoggedSource.await(() -> !failing.isUnderWay());
+      recover(failing);
+      failing.change();
+      failing.awaitDelivery(List.of("a0", "a1"));
+      failing.source.assertRestored(failing.source.newest());
     }
   }
 
-  /** Data that no other archive has come from the source, and new points are right again. */
+  /** Data that no other archive has is read from the source, and new points are correct again. */
   @ParameterizedTest
   @ValueSource(strings = {"image-000000.sums", "image-000000.raw"})
   void aVolumeWithOneArchiveGetsABackup(String name) throws Exception {
-    try (FailingGroup its = FailingGroup.make(List.of("a0"))) {
-      for (TwinGroup.Server server : its.servers().values()) server.start();
-      its.group.archive.disk.directory("/restore").list();
-      Directory directory = its.group.archive.disk.directory(VOLUME);
+    try (FailingGroup failing = FailingGroup.make(List.of("a0"))) {
+      for (TwinGroup.Server server : failing.servers().values()) server.start();
+      failing.group.archive.disk.directory("/restore").list();
+      Directory directory = failing.group.archive.disk.directory(VOLUME);
       for (String file : directory.list()) if (file.startsWith(name)) directory.delete(file);
-      its.change();
-      verify(its, its.group.points().getLast().gid());
-      its.change();
-      List<String> steps = recover(its);
+      failing.change();
+      verify(failing, failing.group.points().getLast().gid());
+      failing.change();
+      List<String> steps = recover(failing);
       assertThat(steps).first().asString().startsWith("Run");
-      its.change();
-      its.awaitDelivery(List.of("a0"));
-      its.source.assertRestored(its.source.newest());
+      failing.change();
+      failing.awaitDelivery(List.of("a0"));
+      failing.source.assertRestored(failing.source.newest());
     }
   }
 
-  /** The new file is recognised as that of the volume, even if the metadata are lost later. */
+  /** The new file is recognised as the volume's file, even if the metadata is lost later. */
   @Test
-  void aDataFileThatWasDeletedInUseStaysThatOfTheVolume() throws Exception {
+  void aDataFileDeletedWhileInUseStillBelongsToTheVolume() throws Exception {
     Peer operator = new Peer("g", "operator", Role.OPERATOR);
-    try (FailingGroup its = base.twin()) {
-      TwinGroup.Server storage = its.group.storage;
-      its.change();
+    try (FailingGroup failing = base.twin()) {
+      TwinGroup.Server storage = failing.group.storage;
+      failing.change();
       storage.disk.devices().delete(FailingGroup.DEVICE);
-      assertThat(new VolumeDiagnosis(its.evidence(), Site.UNKNOWN).said())
+      assertThat(new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN).said())
           .extracting(Problem::kind)
           .containsExactly(Problem.Kind.FILE_DELETED);
       storage.service.answer(operator, new Command.StopVolume("vol0"));
@@ -197,22 +197,22 @@ class DamagedFilesTest {
       for (String name : List.of("metadata", "metadata-copy"))
         storage.disk.directory(VOLUME).delete(name);
       storage.start();
-      assertThat(recover(its)).first().asString().contains("vol0");
-      assertAllRestored(its);
+      assertThat(recover(failing)).first().asString().contains("vol0");
+      assertAllRestored(failing);
     }
   }
 
-  private static void assertAllRestored(FailingGroup its) throws Exception {
-    its.change();
-    its.awaitDelivery(List.of("a0", "a1"));
-    for (long gid : its.source.history.keySet()) its.source.assertRestored(gid);
+  private static void assertAllRestored(FailingGroup failing) throws Exception {
+    failing.change();
+    failing.awaitDelivery(List.of("a0", "a1"));
+    for (long gid : failing.source.history.keySet()) failing.source.assertRestored(gid);
   }
 
-  /** Carries out the steps of {@code recover run}, until nothing is wrong. */
-  static List<String> recover(FailingGroup its) throws Exception {
+  /** Executes the steps of {@code recover run} until nothing is wrong. */
+  static List<String> recover(FailingGroup failing) throws Exception {
     List<String> taken = new ArrayList<>();
     while (true) {
-      VolumeDiagnosis diagnosis = new VolumeDiagnosis(its.evidence(), Site.UNKNOWN);
+      VolumeDiagnosis diagnosis = new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN);
       List<Problem> problems = new ArrayList<>(diagnosis.copies());
       problems.addAll(diagnosis.said());
       if (problems.isEmpty()) return taken;
@@ -221,24 +221,28 @@ class DamagedFilesTest {
       assertThat(first.remedy().needsApproval()).as("%s", first).isFalse();
       for (Step step : first.remedy().steps()) {
         taken.add(step.toString());
-        take(its, step);
+        take(failing, step);
       }
     }
   }
 
-  private static void take(FailingGroup its, Step step) throws Exception {
+  private static void take(FailingGroup failing, Step step) throws Exception {
     switch (step) {
       case Step.Run(Replicate.Input run) -> {
-        if (FailingGroup.facts(its.server(run.to())).isEmpty()) its.add(its.server(run.to()));
+        if (FailingGroup.facts(failing.server(run.to())).isEmpty())
+          failing.add(failing.server(run.to()));
         String from = run.archive() == null ? "a0" : run.archive();
-        its.done(its.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
+        failing.done(
+            failing.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
       }
       case Step.Run(io.backstay.workflow.Heal.Input run) ->
-          its.done(its.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
+          failing.done(
+              failing.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
       case Step.Run(HashBackup.Input run) -> {
-        TwinGroup.Server to = its.server(run.archive() == null ? "a0" : run.archive());
+        TwinGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
         var work = new Work.HashBackup(to.self.name(), to.address, 0);
-        var sent = (WorkResult.BackedUp) its.done(its.group.storage, work).result().orElseThrow();
+        var sent =
+            (WorkResult.BackedUp) failing.done(failing.group.storage, work).result().orElseThrow();
         // As the workflow does, wait for the log that makes the point restorable.
         LoggedSource.await(() ->
             FailingGroup.facts(to)
@@ -247,15 +251,15 @@ class DamagedFilesTest {
                 .isPresent());
       }
       case Step.Run(FullBackup.Input run) -> {
-        its.backUp(run.archive() == null ? "a0" : run.archive());
+        failing.backUp(run.archive() == null ? "a0" : run.archive());
         // The image becomes a point when its log has arrived.
-        LoggedSource.await(() -> !its.group.points().isEmpty());
+        LoggedSource.await(() -> !failing.group.points().isEmpty());
       }
-      case Step.Run(AddVolume.Input _) -> its.add(its.group.storage);
+      case Step.Run(AddVolume.Input _) -> failing.add(failing.group.storage);
       case Step.Kick kick -> {
-        for (TwinGroup.Server proxy : List.of(its.group.proxy, its.group.otherProxy))
+        for (TwinGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
           proxy.service.answer(TwinGroup.WORKER, new Command.Kick(kick.volume()));
-        LoggedSource.await(() -> !its.isUnderWay());
+        LoggedSource.await(() -> !failing.isUnderWay());
       }
       default -> throw new AssertionError("not expected: " + step);
     }

@@ -3,7 +3,6 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.LogPlan;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Shipping;
@@ -13,6 +12,7 @@ import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -25,7 +25,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A logged volume with two proxies and two archives. Each copy of the group begins with the same
+ * A logged volume with two proxies and two archives. Each copy of the group starts with the same
  * disks, so a test of a failure takes only milliseconds.
  */
 final class FailingGroup implements AutoCloseable {
@@ -52,12 +52,12 @@ final class FailingGroup implements AutoCloseable {
     for (TwinGroup.Server server : group.all()) server.buffers = BUFFERS;
   }
 
-  /** With a full backup at each of two archives. */
+  /** Creates a group with a full backup at each of two archives. */
   static FailingGroup make() throws Exception {
     return make(List.of("a0", "a1"));
   }
 
-  /** With a full backup at each of these archives. */
+  /** Creates a group with a full backup at each of these archives. */
   static FailingGroup make(List<String> archives) throws Exception {
     FailingGroup made = new FailingGroup(FasterTime.by(20));
     TwinGroup group = made.group;
@@ -65,18 +65,19 @@ final class FailingGroup implements AutoCloseable {
     group.storage.disk.devices().create(DEVICE, BYTES).close();
     for (TwinGroup.Server server : made.servers().values()) server.start();
     made.record =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            BYTES,
-            DEVICE,
-            "s0",
-            archives,
-            "a0",
-            Optional.of(new LogPlan(group.ownPlace().log(), LOG_BYTES, MIB)),
-            Optional.of(Shipping.by(List.of("p0", "p1"))),
-            SourceIdentity.at(group.storage.disk.devices(), DEVICE));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(BYTES)
+            .device(DEVICE)
+            .storage("s0")
+            .archives(archives)
+            .primary("a0")
+            .log(Optional.of(Brief.logPlan(group.ownPlace().log(), LOG_BYTES, MIB)))
+            .shipping(Optional.of(Shipping.by(List.of("p0", "p1"))))
+            .source(SourceIdentity.at(group.storage.disk.devices(), DEVICE))
+            .build();
     for (String archive : archives) made.add(made.server(archive));
     made.add(group.storage);
     made.source.fill();
@@ -170,7 +171,7 @@ final class FailingGroup implements AutoCloseable {
     server.start();
   }
 
-  /** The evidence for {@code doctor}, some time later. */
+  /** The evidence that {@code doctor} would see some time later. */
   Evidence evidence() throws Exception {
     Map<String, Reply.Volumes> heard = new HashMap<>();
     for (TwinGroup.Server server : servers().values())

@@ -14,146 +14,147 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The possible failures of a {@link FailingGroup}'s servers, in the order in which they are made.
+ * The possible failures of a {@link FailingGroup}'s servers, in the order in which they are
+ * injected.
  */
 enum GroupFailure {
   /** The proxies have lost diffs that the archive did not have yet. */
   ARCHIVE_LACKS_CHANGES(Kind.ARCHIVE, Condition.DAMAGED) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      missChanges(its, server, truth);
-      its.lose(its.group.proxy);
-      its.lose(its.group.otherProxy);
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      missChanges(failing, server, truth);
+      failing.lose(failing.group.proxy);
+      failing.lose(failing.group.otherProxy);
       truth.archives.put(server, Truth.Has.SOME);
-      its.server(server).start();
-      its.change();
+      failing.server(server).start();
+      failing.change();
     }
   },
-  /** A proxy that is away has changes that an archive lacks; another proxy has taken over. */
+  /** An unreachable proxy has changes that an archive lacks; another proxy has taken over. */
   PROXY_AWAY_WITH_CHANGES(Kind.SPOOL, Condition.AWAY) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      missChanges(its, "a1", truth);
-      its.server(server).die();
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      missChanges(failing, "a1", truth);
+      failing.server(server).die();
       truth.away.add(server);
       truth.holding.add(server);
       truth.archives.merge(
           "a1", Truth.Has.SOME, (one, other) -> one.compareTo(other) < 0 ? one : other);
-      its.server("a1").start();
-      its.change();
+      failing.server("a1").start();
+      failing.change();
     }
   },
   LOG_FULL(Kind.LOG, Condition.DAMAGED) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.away.contains(proxy)) its.server(proxy).die();
-      while (its.source.logFacts().givenUp().isEmpty()) its.source.putRandom(0, MIB);
+        if (!truth.away.contains(proxy)) failing.server(proxy).die();
+      while (failing.source.logFacts().givenUp().isEmpty()) failing.source.putRandom(0, MIB);
       for (String proxy : List.of("p0", "p1"))
-        if (!truth.away.contains(proxy)) its.server(proxy).start();
+        if (!truth.away.contains(proxy)) failing.server(proxy).start();
       truth.isLogWhole = false;
     }
   },
-  /** An older copy of its disk was restored, such as a snapshot of its virtual machine. */
+  /** The storage's disk was rolled back to an older copy, such as a VM snapshot. */
   STORAGE_OLD(Kind.SOURCE, Condition.OLD) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.group.storage.die();
-      MemoryDisk copy = its.group.storage.disk.copy();
-      its.group.storage.start();
-      its.change();
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.group.storage.die();
+      MemoryDisk copy = failing.group.storage.disk.copy();
+      failing.group.storage.start();
+      failing.change();
       if (truth.isProxyThere()) {
-        its.awaitSent();
-        its.awaitDelivery(truth.having(Truth.Has.ALL));
+        failing.awaitSent();
+        failing.awaitDelivery(truth.having(Truth.Has.ALL));
         truth.isNewerSent = true;
       }
-      its.group.storage.die();
-      its.group.storage.disk = copy;
-      its.group.storage.start();
-      its.source.write(5);
-      truth.isPutBack = true;
+      failing.group.storage.die();
+      failing.group.storage.disk = copy;
+      failing.group.storage.start();
+      failing.source.write(5);
+      truth.isRolledBack = true;
       truth.isLogWhole = false;
     }
   },
   STORAGE_LOST_TAIL(Kind.LOG, Condition.OLD) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.source.write(1);
-      String state = new String(own(its).read("log-state"), StandardCharsets.UTF_8);
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.source.write(1);
+      String state = new String(own(failing).read("log-state"), StandardCharsets.UTF_8);
       Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
       if (!tail.find()) throw new AssertionError(state);
-      its.group.storage.die();
-      its.group.storage.disk.sharedMemories().delete(tail.group(1));
-      its.group.storage.start();
+      failing.group.storage.die();
+      failing.group.storage.disk.sharedMemories().delete(tail.group(1));
+      failing.group.storage.start();
       truth.isTailThere = false;
     }
   },
   STORAGE_LOST_METADATA(Kind.LOG, Condition.LOST) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.group.storage.die();
-      for (String name : List.of("metadata", "metadata-copy")) own(its).delete(name);
-      its.group.storage.start();
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.group.storage.die();
+      for (String name : List.of("metadata", "metadata-copy")) own(failing).delete(name);
+      failing.group.storage.start();
     }
   },
   DATA_GONE(Kind.SOURCE, Condition.LOST) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.group.storage.die();
-      its.group.storage.disk.devices().delete(FailingGroup.DEVICE);
-      its.group.storage.start();
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.group.storage.die();
+      failing.group.storage.disk.devices().delete(FailingGroup.DEVICE);
+      failing.group.storage.start();
       truth.isDataThere = false;
     }
   },
   DATA_BLANK(Kind.SOURCE, Condition.LOST) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.group.storage.die();
-      its.group.storage.disk.devices().delete(FailingGroup.DEVICE);
-      its.group.storage.disk.devices().create(FailingGroup.DEVICE, 2 * MIB).close();
-      its.group.storage.start();
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.group.storage.die();
+      failing.group.storage.disk.devices().delete(FailingGroup.DEVICE);
+      failing.group.storage.disk.devices().create(FailingGroup.DEVICE, 2 * MIB).close();
+      failing.group.storage.start();
       truth.isDataThere = false;
     }
   },
   STORAGE_AWAY(Kind.SOURCE, Condition.AWAY) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) {
-      away(its, server, truth);
+    void make(FailingGroup failing, String server, Truth truth) {
+      away(failing, server, truth);
     }
   },
   ARCHIVE_LOST(Kind.ARCHIVE, Condition.LOST) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.lose(its.server(server));
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.lose(failing.server(server));
       truth.archives.put(server, Truth.Has.NOTHING);
     }
   },
   /** The archive knows the volume, but its first backup was interrupted. */
   ARCHIVE_HALF_WAY(Kind.ARCHIVE, Condition.HALF_WAY) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.lose(its.server(server));
-      its.add(its.server(server));
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.lose(failing.server(server));
+      failing.add(failing.server(server));
       truth.archives.put(server, Truth.Has.NOTHING);
     }
   },
   ARCHIVE_AWAY(Kind.ARCHIVE, Condition.AWAY) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) {
-      away(its, server, truth);
+    void make(FailingGroup failing, String server, Truth truth) {
+      away(failing, server, truth);
     }
   },
   PROXY_AWAY(Kind.SPOOL, Condition.AWAY) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) {
-      away(its, server, truth);
+    void make(FailingGroup failing, String server, Truth truth) {
+      away(failing, server, truth);
     }
   },
-  /** The archives have all of its diffs. */
+  /** The archives have all diffs of the lost proxy. */
   PROXY_LOST(Kind.SPOOL, Condition.FINE) {
     @Override
-    void make(FailingGroup its, String server, Truth truth) throws Exception {
-      its.lose(its.server(server));
+    void make(FailingGroup failing, String server, Truth truth) throws Exception {
+      failing.lose(failing.server(server));
     }
   };
 
@@ -165,32 +166,33 @@ enum GroupFailure {
     this.condition = condition;
   }
 
-  abstract void make(FailingGroup its, String server, Truth truth) throws Exception;
+  abstract void make(FailingGroup failing, String server, Truth truth) throws Exception;
 
   Copy copy(String server) {
     return new Copy(kind, server);
   }
 
-  /** "archive-away". */
+  /** For example "archive-away". */
   String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  private static void away(FailingGroup its, String server, Truth truth) {
-    its.server(server).die();
+  private static void away(FailingGroup failing, String server, Truth truth) {
+    failing.server(server).die();
     truth.away.add(server);
   }
 
   /** The archive is down while the volume is written; a proxy keeps the changes for it. */
-  private static void missChanges(FailingGroup its, String archive, Truth truth) throws Exception {
-    its.server(archive).die();
-    its.change();
-    its.awaitSent();
-    its.awaitDelivery(
+  private static void missChanges(FailingGroup failing, String archive, Truth truth)
+      throws Exception {
+    failing.server(archive).die();
+    failing.change();
+    failing.awaitSent();
+    failing.awaitDelivery(
         truth.having(Truth.Has.ALL).stream().filter(other -> !other.equals(archive)).toList());
   }
 
-  private static Directory own(FailingGroup its) {
-    return its.group.storage.disk.directory("/state/volumes/vol0");
+  private static Directory own(FailingGroup failing) {
+    return failing.group.storage.disk.directory("/state/volumes/vol0");
   }
 }

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * One to three failures at once in a group of real servers. Each one is found, and no remedy that
- * loses data is chosen while a harmless one works (rules P5, P6 and P7).
+ * One to three failures at once in a group of real servers. Each one is detected, and no remedy
+ * that loses data is chosen while a harmless one works (rules P5, P6 and P7).
  */
 @Timeout(value = 40, unit = TimeUnit.MINUTES)
 class RecoveryCampaignTest {
@@ -55,7 +55,7 @@ class RecoveryCampaignTest {
     }
   }
 
-  /** How often a failure was found as a certain condition, and with which remedy. */
+  /** How often each failure was diagnosed as each condition, and with which remedy. */
   private final Map<String, Integer> table = new ConcurrentSkipListMap<>();
 
   private static List<Made> choose(Random random) {
@@ -78,7 +78,7 @@ class RecoveryCampaignTest {
 
   @Sampled
   @Test
-  void eachFailureIsFoundAndNothingIsLostWithoutNeed() throws Exception {
+  void eachFailureIsFoundAndNothingIsLostUnnecessarily() throws Exception {
     FailingGroup base = FailingGroup.make();
     List<String> wrong = new CopyOnWriteArrayList<>();
     // Most of the time is spent waiting.
@@ -126,7 +126,7 @@ class RecoveryCampaignTest {
     if (found == made.failure.condition) return true;
     return switch (made.failure) {
       case ARCHIVE_LACKS_CHANGES -> found == Condition.OLD || !isLogSent;
-      // Only other servers know this.
+      // Only other servers can detect this.
       case STORAGE_OLD -> found == Condition.FINE && !truth.isNewerKnown();
       default -> false;
     };

@@ -16,7 +16,7 @@ final class Truth {
   /** The state of the points at an archive. */
   enum Has {
     NOTHING,
-    /** Changes are missing that another archive or only a proxy has. */
+    /** Some changes are missing that exist at another archive or only at a proxy. */
     SOME,
     ALL
   }
@@ -31,9 +31,9 @@ final class Truth {
   boolean isLogWhole = true;
 
   /** The storage's disk is an older copy. */
-  boolean isPutBack;
+  boolean isRolledBack;
 
-  /** Changes that are missing in the older copy had been sent. */
+  /** Whether changes that the older copy lacks had already been sent. */
   boolean isNewerSent;
 
   boolean isTailThere = true;
@@ -46,7 +46,7 @@ final class Truth {
     return !away.contains(server);
   }
 
-  /** The best state of another archive that answers, or is away. */
+  /** The best state among the other archives that are reachable, or among those that are not. */
   private Has others(String archive, boolean answering) {
     return archives.entrySet().stream()
         .filter(one -> !one.getKey().equals(archive) && isAnswering(one.getKey()) == answering)
@@ -70,14 +70,15 @@ final class Truth {
     Has later = others(server, false);
     boolean isRight =
         switch (choice.way()) {
-          // Existing data never count as lost.
+          // Existing data never counts as lost.
           case NOTHING_LEFT ->
               !isDataThere && archives.values().stream().allMatch(has -> has == Has.NOTHING);
           case RESTORE ->
-              (!isDataThere || isPutBack) && (now == Has.ALL || later.compareTo(now) <= 0);
+              (!isDataThere || isRolledBack) && (now == Has.ALL || later.compareTo(now) <= 0);
           case ACCEPT_LOSS ->
               isDataThere
-                  && (!isTailThere || isPutBack && having(Has.NOTHING).size() == archives.size());
+                  && (!isTailThere
+                      || isRolledBack && having(Has.NOTHING).size() == archives.size());
           // The archive was empty before, too.
           case FINISH -> isReadable() && own == Has.NOTHING;
           case FULL_BACKUP ->
@@ -106,7 +107,7 @@ final class Truth {
     return isAnswering("p0") || isAnswering("p1");
   }
 
-  /** Whether an archive knows how far the storage's log was before. */
+  /** Whether an archive knows how far the storage's log had advanced before the rollback. */
   boolean isNewerKnown() {
     return isNewerSent
         && archives.keySet().stream()

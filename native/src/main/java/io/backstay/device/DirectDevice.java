@@ -15,32 +15,32 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A file or block device that is read and written by direct IO if possible.
+ * A file or block device that is read and written with direct IO if possible.
  *
- * <p><b>Two ways to the same data.</b> Complete aligned blocks use a {@link SteadyChannel} with
- * O_DIRECT. The JDK's channel is as fast as a direct system call, and virtual threads that block in
- * it do not stop others. Direct IO cannot access a last, incomplete block, so that uses the page
- * cache and the {@link LinuxFile}. The two never access the same page, except for the last one of a
- * growing device, which the kernel keeps consistent. The LinuxFile also does all other work (flush,
- * holes, size).
+ * <p><b>Two paths to the same data.</b> Complete aligned blocks use a {@link SteadyChannel} with
+ * O_DIRECT. The JDK's channel is as fast as a raw system call, and a virtual thread that blocks in
+ * it does not stall other threads. Direct IO cannot access a partial block at the end, so that
+ * block uses the page cache and the {@link LinuxFile}. The two paths never access the same page,
+ * except for the last page of a growing device, which the kernel keeps consistent. The LinuxFile
+ * also does all other work (flush, holes, size).
  *
- * <p><b>Alignment.</b> The JDK requires the fragment size of the file system, and block devices at
- * least their sector size: this is 4096 nearly everywhere. If direct IO is not possible, or needs
- * more than 4096, all data use the page cache with alignment 1.
+ * <p><b>Alignment.</b> The JDK requires alignment to the file system's fragment size, and a block
+ * device requires at least sector alignment. The result is 4096 nearly everywhere. If direct IO is
+ * not possible, or needs more than 4096, all IO uses the page cache with alignment 1.
  *
- * <p><b>Flush</b> is fdatasync, which covers the data of both ways, the size and allocations, and
- * the disk's own cache. A failure is reported, and the flush is not repeated here (rule L3).
+ * <p><b>Flush</b> is fdatasync, which covers the data of both paths, the size and allocations, and
+ * the disk's own cache. A failure is reported, and the flush is not retried here (rule L3).
  */
 final class DirectDevice implements BlockDevice {
   private static final int ALIGNMENT_BYTES_MAX = BufferPool.ALIGNMENT_BYTES;
 
-  /** If there is no faster way, zeroes are written in parts of this size. */
+  /** If there is no faster way, zeroes are written in chunks of this size. */
   private static final int ZERO_BYTES = 1 << 20;
 
   /**
-   * The page cache stores a write in folios of the same size, and ext4 checks all blocks of a folio
-   * at each later write to it. So after writes of 1 MiB, writes of 4 KiB take four times as long as
-   * after writes of this size.
+   * The page cache stores a write in folios as large as the write, and ext4 checks every block of a
+   * folio on each later write to that folio. Using 1 MiB here would make later 4 KiB writes four
+   * times slower.
    */
   private static final int CACHED_WRITE_BYTES_MAX = 32 << 10;
 
@@ -64,7 +64,9 @@ final class DirectDevice implements BlockDevice {
     this.channel = channel;
   }
 
-  /** Takes ownership of the file: it is closed together with the device, and also if this fails. */
+  /**
+   * Takes ownership of the file. It is closed with the device, or immediately if this call fails.
+   */
   static DirectDevice over(LinuxFile file, FileKind kind, Access access) throws IOException {
     return over(file, kind, access, Caching.DIRECT);
   }
@@ -79,7 +81,8 @@ final class DirectDevice implements BlockDevice {
           SteadyChannel direct = channel(file, access, directOption());
           return new DirectDevice(file, access, sizeBytes, alignment, direct);
         } catch (FileSystemException | UnsupportedOperationException e) {
-          // This file system has no direct IO. After any other error, the next call fails as well.
+          // Assume that the file system does not support direct IO. Any other error will recur in
+          // the next call.
         }
       }
       return new DirectDevice(file, access, sizeBytes, 1, channel(file, access));
@@ -107,7 +110,7 @@ final class DirectDevice implements BlockDevice {
     remeasure();
   }
 
-  /** Only an incomplete block may follow after this offset. */
+  /** The end of the last complete block; only a partial block can follow. */
   private long directEnd() {
     return sizeBytes() & -alignmentBytes;
   }
@@ -126,7 +129,7 @@ final class DirectDevice implements BlockDevice {
       int got = at < directEnd() ? readBlocks(at, into) : file.read(at, into);
       if (got <= 0) {
         throw new IOException(
-            "cannot read %d bytes at %d of %s: it ends at %d, but had %d bytes when it was opened"
+            "cannot read %d bytes at offset %d of %s: its size is now %d bytes, but was %d when it was opened"
                 .formatted(into.remaining(), at, file.path(), file.sizeBytes(), sizeBytes()));
       }
     }
@@ -148,7 +151,7 @@ final class DirectDevice implements BlockDevice {
       if (at < directEnd()) writeBlocks(at, from);
       else file.write(at, from);
     }
-    // Begin to write to the disk now, which costs nothing. Otherwise, a flush would have to write
+    // Start writeback now, which costs nothing. Otherwise, a flush would have to write
     // gigabytes at once.
     if (end - offset > CACHED_WRITE_BYTES_MAX) beginWriting(offset, end - offset);
   }
@@ -203,8 +206,8 @@ final class DirectDevice implements BlockDevice {
     } catch (IOException e) {
       throw withFirstBadBlock(offset, blocks, e);
     }
-    // The file became shorter, and the read ended within a block. The next read begins at this
-    // block again.
+    // The file has shrunk, and the read ended within a block. The next read starts again at that
+    // block.
     int whole = got & -alignmentBytes;
     into.position(into.position() + Math.max(0, whole));
     return got < 0 ? got : whole;
@@ -216,22 +219,18 @@ final class DirectDevice implements BlockDevice {
     int whole = channel.write(blocks, offset) & -alignmentBytes;
     if (whole == 0 && blocks.remaining() > 0) {
       throw new IOException(
-          "cannot write %d bytes at %d of %s: less than a block of %d was taken"
+          "cannot write %d bytes at offset %d of %s: less than one block (%d bytes) was written"
               .formatted(blocks.remaining(), offset, file.path(), alignmentBytes));
     }
     from.position(from.position() + whole);
   }
 
-  /** The part of the buffer for which direct IO is possible. */
   private ByteBuffer blocks(long offset, ByteBuffer buffer) {
     int length = (int) Math.min(buffer.remaining(), directEnd() - offset);
     return buffer.slice(buffer.position(), length);
   }
 
-  /**
-   * A failed read may be 1 MiB long. This finds the first bad block, so that people know its
-   * position.
-   */
+  /** Finds the first bad block of a failed read (up to 1 MiB), so that the error can name it. */
   private IOException withFirstBadBlock(long offset, ByteBuffer blocks, IOException failure) {
     int step = ALIGNMENT_BYTES_MAX;
     for (int at = 0; blocks.remaining() > step && at < blocks.limit(); at += step) {
@@ -256,7 +255,7 @@ final class DirectDevice implements BlockDevice {
 
   private void requireWritable() {
     if (access == Access.READ_ONLY)
-      throw new IllegalStateException(file.path() + " was opened for reading only");
+      throw new IllegalStateException(file.path() + " was opened read-only");
   }
 
   /** The alignment for direct IO. Returns 1 if the device needs more than is supported here. */
@@ -268,7 +267,7 @@ final class DirectDevice implements BlockDevice {
 
   /**
    * The JDK's only option for direct IO, in an exported package of jdk.unsupported. It is loaded by
-   * name, because javac warns of each direct use, and this warning cannot be suppressed.
+   * name, because a direct reference causes a javac warning that cannot be suppressed.
    */
   private static OpenOption directOption() {
     try {
@@ -277,9 +276,9 @@ final class DirectDevice implements BlockDevice {
         if (option.toString().equals("DIRECT")) return (OpenOption) option;
       }
     } catch (ClassNotFoundException e) {
-      throw new UnsupportedOperationException("this JDK has no module jdk.unsupported", e);
+      throw new UnsupportedOperationException("this JDK lacks the jdk.unsupported module", e);
     }
-    throw new UnsupportedOperationException("this JDK has no ExtendedOpenOption.DIRECT");
+    throw new UnsupportedOperationException("this JDK lacks ExtendedOpenOption.DIRECT");
   }
 
   private static SteadyChannel channel(LinuxFile file, Access access, OpenOption... more)

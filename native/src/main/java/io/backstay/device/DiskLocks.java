@@ -3,8 +3,8 @@ package io.backstay.device;
 import java.util.List;
 
 /**
- * QEMU's locks on single bytes of a disk image ({@code block/file-posix.c}). All locks are shared
- * ones, so that each program can see those of the others:
+ * QEMU's locks on single bytes of a disk image ({@code block/file-posix.c}). All locks are shared,
+ * so that each program can see those of the others:
  *
  * <pre>
  *   100 + n   this program uses permission n
@@ -19,7 +19,6 @@ final class DiskLocks {
   private static final int REWRITE = 2;
   private static final int RESIZE = 3;
 
-  /** The locks of a program that writes and allows no other writer. */
   static final List<Long> TAKEN =
       List.of(
           USED + WRITE, USED + RESIZE, FORBIDDEN + WRITE, FORBIDDEN + REWRITE, FORBIDDEN + RESIZE);

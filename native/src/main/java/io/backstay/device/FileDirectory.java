@@ -25,8 +25,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A directory of the file system. Only the owner has access to its new files and directories (modes
- * 0700 and 0600), because images are as secret as their volumes.
+ * A file system directory. New files and directories are owner-only (modes 0600 and 0700), because
+ * images are as confidential as their volumes.
  */
 public final class FileDirectory implements Directory {
   private final Path path;
@@ -38,8 +38,8 @@ public final class FileDirectory implements Directory {
   }
 
   /**
-   * The directory that contains all others. If it is replaced by another one, for example by an
-   * older copy, nothing may be written there: the result would be a mixture of both.
+   * The top-level directory. If it is replaced, for example by an older copy, all writes must stop;
+   * otherwise old and new files would be mixed.
    *
    * @param key device and inode
    */
@@ -54,11 +54,11 @@ public final class FileDirectory implements Directory {
 
     void requireSame() throws IOException {
       if (!key(path).equals(key))
-        throw new IOException(path + " was replaced by another directory while it was used");
+        throw new IOException(path + " was replaced by another directory while it was in use");
     }
   }
 
-  /** Opens the directory at a path. It and its parents are created durably if they are missing. */
+  /** Opens a directory, durably creating it and its parents if they are missing. */
   public static FileDirectory at(Path path) throws IOException {
     Path absolute = path.toAbsolutePath();
     if (!Files.isDirectory(absolute)) {
@@ -126,13 +126,13 @@ public final class FileDirectory implements Directory {
       long sizeBytes = file.sizeBytes();
       if (sizeBytes > READ_BYTES_MAX) {
         throw new IOException(
-            "cannot read %s as a whole: it has %d bytes, the limit is %d"
+            "cannot read %s into memory: its size is %d bytes and the limit is %d"
                 .formatted(file.path(), sizeBytes, READ_BYTES_MAX));
       }
       ByteBuffer content = ByteBuffer.allocate((int) sizeBytes);
       while (content.hasRemaining()) {
         if (file.read(content.position(), content) == 0)
-          throw new IOException(file.path() + " became shorter while it was read");
+          throw new IOException(file.path() + " was truncated while it was being read");
       }
       return content.array();
     }
@@ -159,7 +159,7 @@ public final class FileDirectory implements Directory {
     Files.deleteIfExists(at);
     LinuxFile file = openFile(name, Linux.O_RDWR | Linux.O_CREAT | Linux.O_EXCL);
     try {
-      // A file of length 0 needs no flush: it cannot have another length after a crash.
+      // An empty file needs no flush: its length cannot change in a crash.
       if (sizeBytes > 0) {
         file.resize(sizeBytes);
         file.flush();
@@ -237,7 +237,7 @@ public final class FileDirectory implements Directory {
     return path.resolve(Directory.requireName(name));
   }
 
-  /** Never follows a link, because root also writes in directories of other users (rule U5). */
+  /** Never follows a link, because root also writes to other users' directories (rule U5). */
   private LinuxFile openFile(String name, int flags) throws IOException {
     LinuxFile file = LinuxFile.open(pathOf(name).toString(), flags | Linux.O_NOFOLLOW);
     try {
@@ -272,7 +272,7 @@ public final class FileDirectory implements Directory {
     Files.deleteIfExists(at);
   }
 
-  /** Includes hidden names. */
+  /** Includes hidden files. */
   private static void scanAll(Path directory, Visitor visitor) throws IOException {
     try (DirectoryStream<Path> stream = Files.newDirectoryStream(directory)) {
       for (Path entry : stream) visitor.visit(entry.getFileName().toString());

@@ -10,12 +10,10 @@ import java.util.Map;
  *
  * @param fileSystem major:minor
  * @param inode "inode MAJOR:MINOR:NUMBER"
- * @param blockDevice major:minor of the block device itself; "0:0" if this is not one
+ * @param blockDevice major:minor of the block device itself; "0:0" for anything else
  */
 record FileNumbers(String fileSystem, String inode, String blockDevice) {
-  /**
-   * @throws java.nio.file.NoSuchFileException if there is no file
-   */
+
   static FileNumbers of(Path path) throws IOException {
     Map<String, Object> stat = Files.readAttributes(path, "unix:dev,ino,rdev,mode");
     String fileSystem = FileStatus.majorMinor((long) stat.get("dev"));

@@ -12,8 +12,8 @@ import java.util.Map;
  *
  * @param device major:minor of the file system
  * @param blockDevice major:minor of the block device itself; "0:0" for a file
- * @param modified time of the last change of its data
- * @param changed time of the last change of its data or attributes; programs cannot set this time
+ * @param modified when the data last changed
+ * @param changed when the data or attributes last changed; programs cannot set this time
  */
 record FileStatus(
     FileKind kind,
@@ -24,9 +24,6 @@ record FileStatus(
     Instant modified,
     Instant changed) {
 
-  /**
-   * @throws java.nio.file.NoSuchFileException if there is no file
-   */
   static FileStatus of(Path path) throws IOException {
     Map<String, Object> stat =
         Files.readAttributes(path, "unix:mode,size,dev,ino,rdev,lastModifiedTime,ctime");
@@ -45,7 +42,7 @@ record FileStatus(
     return kind == FileKind.FILE ? device + ":" + inode : blockDevice;
   }
 
-  /** Formats a dev_t of the C library. */
+  /** Formats a C dev_t. */
   static String majorMinor(long device) {
     long major = (device >>> 8 & 0xfff) | (device >>> 32 & ~0xfffL);
     long minor = (device & 0xff) | (device >>> 12 & ~0xffL & 0xffffffffL);

@@ -10,23 +10,20 @@ import java.nio.ByteOrder;
 /**
  * Buffers in huge pages, for faster direct IO. A disk gets a list of the physically contiguous
  * pieces of a buffer. With pages of 4 KiB, a write of 1 MiB has 256 pieces, which a virtual disk
- * processes one by one. With pages of 2 MiB, it has one. (On the virtual machine of
- * docs/reference/benchmarks.md, the same write reaches 580 and 1400 MiB/s.)
+ * processes one by one. With pages of 2 MiB, the write has one piece. (The VM in
+ * docs/reference/benchmarks.md reaches 580 MiB/s with small pages and 1400 with huge ones.)
  *
- * <p>Most machines give huge pages only on request, and the JDK requests them only for its heap. If
- * there are none, small pages are used. The memory is unmapped when none of its buffers is
- * reachable any more: if a thread still read from unmapped memory, the process would crash. The
- * JVM's limit for direct memory does not include this memory.
+ * <p>Most hosts provide huge pages only on request, and the JDK requests them only for its heap. If
+ * there are none, small pages are used. The memory is unmapped only once none of its buffers is
+ * reachable, because reading unmapped memory would crash the process. This memory does not count
+ * towards the JVM's direct memory limit.
  */
 public final class HugePages {
   private static final long PAGE_BYTES = 2L << 20;
   private static final Cleaner CLEANER = Cleaner.create();
 
   private interface Mapping {
-    /**
-     * Maps the memory at this address, over an existing mapping. Returns a negative errno on
-     * failure.
-     */
+    /** Maps the memory over an existing mapping at this address. Returns -errno on failure. */
     long at(long address) throws IOException;
   }
 
@@ -38,7 +35,7 @@ public final class HugePages {
     try {
       ByteBuffer memory =
           aligned(bytes, address -> Linux.mmap(address, bytes, Linux.MAP_ANONYMOUS_FIXED, -1));
-      // Must come before the first access, which allocates a page for each 2 MiB.
+      // Must precede the first access, which is when the kernel allocates each 2 MiB page.
       Linux.madvise(memory, Linux.MADV_HUGEPAGE);
       return memory;
     } catch (IOException e) {
@@ -46,17 +43,15 @@ public final class HugePages {
     }
   }
 
-  /** Maps the first bytes of a file. Writes to this memory change the file. */
+  /** Maps the start of a file. Writes to this memory change the file. */
   static ByteBuffer map(LinuxFile file, int bytes) throws IOException {
     ByteBuffer memory = aligned(bytes, address -> file.map(address, bytes));
-    // A file system in memory uses small pages by default.
+    // An in-memory file system uses small pages by default.
     if (bytes >= PAGE_BYTES) Linux.madvise(memory, Linux.MADV_COLLAPSE);
     return memory;
   }
 
-  /**
-   * Reserves one page more than needed, and releases the parts before and after the aligned memory.
-   */
+  /** Over-allocates by one page, then unmaps the unaligned head and tail. */
   private static ByteBuffer aligned(int bytes, Mapping mapping) throws IOException {
     long taken = bytes + PAGE_BYTES;
     long first = checked(bytes, Linux.mmap(0, taken, Linux.MAP_NOTHING, -1));

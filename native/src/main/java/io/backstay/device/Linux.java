@@ -13,9 +13,9 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 
 /**
- * The system calls that the JDK does not have, through JNA's direct mapping: a result below 0 is
- * the negative errno. The constants are those of Linux on x86_64 and aarch64, which differ only in
- * O_DIRECTORY. Threads are handled by {@link LinuxFile}, not here.
+ * The system calls that the JDK lacks, called through JNA's direct mapping. A negative result is
+ * -errno. The constants are the same on x86_64 and aarch64, except for O_DIRECTORY and O_NOFOLLOW.
+ * Threads are handled by {@link LinuxFile}, not here.
  */
 final class Linux {
   static final int O_RDONLY = 0;
@@ -26,7 +26,7 @@ final class Linux {
   static final int O_NONBLOCK = 04000;
   static final int O_CLOEXEC = 02000000;
 
-  /** Refuses a symbolic link as the last part of the path. aarch64 has its own number. */
+  /** Refuses a symbolic link as the last path component. The value differs on aarch64. */
   static final int O_NOFOLLOW = System.getProperty("os.arch").equals("aarch64") ? 0100000 : 0400000;
 
   private static final int O_DIRECTORY =
@@ -50,7 +50,7 @@ final class Linux {
   private static final int MAP_ANONYMOUS = 0x20;
   private static final int MAP_NORESERVE = 0x4000;
 
-  /** Reserves only addresses, without memory. */
+  /** Reserves address space without allocating memory. */
   static final int MAP_NOTHING = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
 
   static final int MAP_ANONYMOUS_FIXED = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED;
@@ -74,10 +74,10 @@ final class Linux {
   private static final short F_WRLCK = 1;
   private static final short F_UNLCK = 2;
 
-  /** Ignored by default. */
+  /** A signal that is ignored by default. */
   private static final int SIGURG = 23;
 
-  /** Size of struct flock. Its offsets follow. */
+  /** Size of struct flock. The constants below are its field offsets. */
   private static final int FLOCK_BYTES = 32;
 
   private static final int FLOCK_START_AT = 8;
@@ -87,22 +87,20 @@ final class Linux {
 
   private static final int AT_FDCWD = -100;
 
-  /** The C library has no function for this call. Its number is the same on all machines. */
+  /** The C library has no wrapper for openat2. The number is the same on all architectures. */
   private static final long SYS_OPENAT2 = 437;
 
   private static final int RESOLVE_NO_SYMLINKS = 4;
   private static final int RENAME_NOREPLACE = 1;
 
-  /** Size of struct statx. Only the mask and the time of birth are used. */
+  /** Size of struct statx. Only the mask and the birth time are used. */
   private static final int STATX_BYTES = 256;
 
   private static final int STATX_BTIME = 0x800;
   private static final int BIRTH_SECONDS_AT = 80;
   private static final int BIRTH_NANOS_AT = 88;
 
-  /**
-   * Larger than any struct statvfs. Its first two longs are the block size and the fragment size.
-   */
+  /** Larger than any struct statvfs. Its first two longs are the block and fragment sizes. */
   private static final int STATVFS_BYTES = 256;
 
   /** Positions of f_files and f_favail among the longs of struct statvfs. */
@@ -135,10 +133,11 @@ final class Linux {
   private Linux() {}
 
   /**
-   * The functions of the C library. JNA reads errno before it returns from the call, and throws it.
-   * So it belongs to this call, even if the virtual thread continues on another thread.
+   * The functions of the C library. JNA reads errno before the call returns, and throws it as an
+   * exception. The errno therefore belongs to this call, even if the virtual thread moves to
+   * another carrier thread.
    */
-  @SuppressWarnings("MemberName") // JNA finds a function by the name of the method
+  @SuppressWarnings("MemberName") // JNA looks up each C function by method name
   private static final class C {
     static {
       Native.register(
@@ -160,7 +159,7 @@ final class Linux {
     static native long pwrite(int fd, long from, long lengthBytes, long offset)
         throws LastErrorException;
 
-    /** It fails at every cache miss, and an exception would cost more than the call. */
+    /** Declared without throws: the call fails on every cache miss, and exceptions are too slow. */
     static native long preadv2(int fd, long[] vector, int vectors, long offset, int flags);
 
     static native int flock(int fd, int operation) throws LastErrorException;
@@ -224,7 +223,7 @@ final class Linux {
     return (int) call(() -> C.close(fd));
   }
 
-  /** Reads into the buffer from its position, which does not change. Heap buffers are copied. */
+  /** Reads into the buffer without advancing its position. Heap buffers are copied. */
   static long pread(int fd, ByteBuffer into, long offset) {
     if (into.isDirect())
       return withAddress(into, address -> C.pread(fd, address, into.remaining(), offset));
@@ -234,7 +233,7 @@ final class Linux {
     return got;
   }
 
-  /** Writes the buffer from its position, which does not change. Heap buffers are copied. */
+  /** Writes from the buffer without advancing its position. Heap buffers are copied. */
   static long pwrite(int fd, ByteBuffer from, long offset) {
     if (from.isDirect())
       return withAddress(from, address -> C.pwrite(fd, address, from.remaining(), offset));
@@ -243,8 +242,8 @@ final class Linux {
   }
 
   /**
-   * Reads only data in the page cache, into the buffer from its position, which does not change.
-   * Returns -1 if there are none, or after any error. Only for direct buffers.
+   * Reads only cached data into a direct buffer, without advancing the buffer's position. Returns
+   * -1 if nothing is cached, or on any error.
    */
   static long readNow(int fd, ByteBuffer into, long offset) {
     return withAddress(
@@ -252,10 +251,7 @@ final class Linux {
         address -> C.preadv2(fd, new long[] {address, into.remaining()}, 1, offset, RWF_NOWAIT));
   }
 
-  /**
-   * Opens a path. Fails with ELOOP if any part of it is a symbolic link, and with ENOSYS before
-   * Linux 5.6.
-   */
+  /** Fails with ELOOP if any path component is a symbolic link, and ENOSYS before Linux 5.6. */
   static int openWithoutLinks(String path, int flags, int mode) {
     return (int)
         call(() -> {
@@ -273,19 +269,19 @@ final class Linux {
   }
 
   /**
-   * Asks the kernel for a lease for reading. It gives one only if no process has the file open for
-   * writing: returns 0, or -EAGAIN if there is such a process. The file must be open only for
-   * reading.
+   * Requests a read lease, which the kernel grants only if no process has the file open for
+   * writing. Returns 0, or -EAGAIN if there is a writer. Our own descriptor must be read-only.
    */
   static int leaseForReading(int fd) {
-    // If another process opens the file meanwhile, the default signal would end this process.
+    // Use a harmless signal: the default one would kill this process if another process opened the
+    // file during the lease.
     int signal = (int) call(() -> C.fcntl(fd, F_SETSIG, SIGURG));
     if (signal < 0) return signal;
     int leased = (int) call(() -> C.fcntl(fd, F_SETLEASE, F_RDLCK));
     return leased < 0 ? leased : (int) call(() -> C.fcntl(fd, F_SETLEASE, F_UNLCK));
   }
 
-  /** Takes a shared lock on one byte. It ends when the file is closed. */
+  /** Takes a shared lock on one byte. It is released when the file is closed. */
   static int lockByte(int fd, long at) {
     return (int) call(() -> lock(fd, F_OFD_SETLK, F_RDLCK, at, 1));
   }
@@ -295,7 +291,7 @@ final class Linux {
     return (int) call(() -> lock(fd, F_OFD_GETLK, F_WRLCK, from, lengthBytes));
   }
 
-  /** Returns 1 if another open file has an exclusive lock anywhere, otherwise 0. */
+  /** Returns 1 if another open file has an exclusive lock on any byte, otherwise 0. */
   static int isLockedAlone(int fd) {
     return (int) call(() -> lock(fd, F_OFD_GETLK, F_RDLCK, 0, 0));
   }
@@ -336,7 +332,7 @@ final class Linux {
   }
 
   /**
-   * Maps the first bytes of a file, or only addresses if {@code fd} is -1.
+   * Maps the start of a file, or only reserves address space if {@code fd} is -1.
    *
    * @return the address
    */
@@ -349,15 +345,11 @@ final class Linux {
     return (int) call(() -> C.munmap(address, lengthBytes));
   }
 
-  /** Applies the advice to the whole memory of a direct buffer. */
   static int madvise(ByteBuffer memory, int advice) {
     return (int) withAddress(memory, address -> C.madvise(address, memory.remaining(), advice));
   }
 
-  /**
-   * The time at which the file was created, in nanoseconds since 1970; 0 if its file system does
-   * not store this.
-   */
+  /** The file's creation time in nanoseconds since 1970; 0 if its file system does not store it. */
   static long birthNanos(String path) {
     return call(() -> {
       try (Memory answer = new Memory(STATX_BYTES)) {
@@ -372,7 +364,7 @@ final class Linux {
 
   /**
    * Renames a file without replacing another one. Fails with EEXIST if the new name exists, and
-   * with EINVAL if the file system does not support this.
+   * with EINVAL if the file system does not support such a rename.
    */
   static int renameToNew(String from, String to) {
     return (int) call(() -> C.renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE));
@@ -388,7 +380,7 @@ final class Linux {
     });
   }
 
-  /** Stores the free and the total number of inodes of a file system in {@code freeAndTotal}. */
+  /** Stores a file system's free and total inode counts in {@code freeAndTotal}. */
   static long inodes(String path, long[] freeAndTotal) {
     return call(() -> {
       long[] answer = new long[STATVFS_BYTES / Long.BYTES];
@@ -437,9 +429,7 @@ final class Linux {
     long run(long address) throws LastErrorException;
   }
 
-  /**
-   * Calls with the address of the buffer's position. The buffer stays reachable during the call.
-   */
+  /** Passes the address of the buffer's position to the function. Keeps the buffer reachable. */
   private static long withAddress(ByteBuffer direct, WithAddress invocation) {
     try {
       return invocation.run(MemorySegment.ofBuffer(direct).address());

@@ -4,7 +4,7 @@ import io.backstay.seam.AppendFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** A file that grows at its end. It uses the page cache. */
+/** An append-only file that uses the page cache. */
 final class LinuxAppendFile implements AppendFile {
   private final LinuxFile file;
   private long sizeBytes;
@@ -33,7 +33,7 @@ final class LinuxAppendFile implements AppendFile {
   public void allocate(long bytes) throws IOException {
     if (sizeBytes + bytes == 0) return;
     try {
-      // Allocate the whole file, because a copy of it may have holes.
+      // Allocate the whole file, which may have holes if it was copied.
       file.allocate(sizeBytes + bytes);
     } catch (IOException e) {
       file.resize(sizeBytes);
@@ -51,7 +51,7 @@ final class LinuxAppendFile implements AppendFile {
   public void truncate(long newSizeBytes) throws IOException {
     if (newSizeBytes < 0 || newSizeBytes > sizeBytes) {
       throw new IllegalArgumentException(
-          "cannot cut %s of %d bytes to %d".formatted(file.path(), sizeBytes, newSizeBytes));
+          "cannot truncate %s from %d bytes to %d".formatted(file.path(), sizeBytes, newSizeBytes));
     }
     file.resize(newSizeBytes);
     sizeBytes = newSizeBytes;

@@ -13,22 +13,24 @@ import java.util.Set;
  * Evidence of writes to a source (rule L10).
  *
  * <p><b>A file</b>: device, inode, size, mtime, ctime, boot id. The kernel's clock for these times
- * ticks only every few milliseconds, so a second write in the same tick does not change them.
- * Therefore a file that has just changed is examined again a little later. The boot id is included
- * because after a loss of power, a write may exist without its new time. On network file systems,
- * writes of other machines are seen late or never, so there is no evidence. Writes to a shared
- * mapping change the times before direct IO can read the data.
+ * ticks only every few milliseconds, so a second write in the same tick does not change them. For
+ * that reason, a file that has just changed is examined again a little later. The boot id is
+ * included because after a loss of power, a write may have reached the disk without its new
+ * timestamp. On network file systems, writes by other hosts are seen late or never, so these file
+ * systems provide no evidence. Writes to a shared mapping update the timestamps before direct IO
+ * can read the data.
  *
  * <p><b>A block device</b>: the counts of written and discarded requests and sectors, writes in
  * progress, size, boot id, and for a loop device also its backing file. The kernel counts per
- * device: writes to a partition through the whole disk, or to a logical volume below it, are not
- * seen. There is no evidence if the counts are switched off (queue/iostats) or /sys is missing.
+ * device, so it misses writes that reach a partition through the whole disk, or a logical volume
+ * through an underlying device. There is no evidence if the counts are switched off (queue/iostats)
+ * or /sys is missing.
  */
-final class LinuxChangeStamps {
+record LinuxChangeStamps(Time time) {
   /** Longer than a tick of the kernel's coarse clock (at most 10 ms). */
   private static final Duration TICK = Duration.ofMillis(20);
 
-  /** Maximum number of tries. The stamps of a file that is written all the time differ anyway. */
+  /** Maximum number of attempts. A continuously written file never gets a stable stamp. */
   private static final int LOOKS_MAX = 3;
 
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
@@ -36,12 +38,6 @@ final class LinuxChangeStamps {
 
   private static final Set<String> NETWORK_FILE_SYSTEMS =
       Set.of("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "ceph", "afs", "lustre", "glusterfs");
-
-  private final Time time;
-
-  LinuxChangeStamps(Time time) {
-    this.time = time;
-  }
 
   ChangeStamp of(Path path) throws IOException {
     FileStatus status = FileStatus.of(path);
@@ -86,13 +82,13 @@ final class LinuxChangeStamps {
     evidence.append(" writes ").append(counts[4]).append('/').append(counts[6]);
     if (counts.length > 13)
       evidence.append(" discards ").append(counts[11]).append('/').append(counts[13]);
-    // A running write is counted only at its end, but its data may be read before.
+    // A write in flight is counted only when it completes, but its data may be readable earlier.
     evidence.append(" in flight ").append(text(sys.resolve("inflight")).split("\\s+")[1]);
     evidence.append(" boot ").append(text(BOOT_ID)).append(backing(sys));
     return new ChangeStamp(evidence.toString());
   }
 
-  /** A partition has no queue of its own. Use the setting of its disk, one level up. */
+  /** A partition has no queue, so use the setting of its disk in the parent directory. */
   private static boolean countsWrites(Path sys) throws IOException {
     Path real = sys.toRealPath();
     Path own = real.resolve("queue/iostats");
@@ -101,7 +97,7 @@ final class LinuxChangeStamps {
     return Files.isReadable(disk) && text(disk).equals("1");
   }
 
-  /** Evidence of writes to the file of a loop device, which may bypass the device. */
+  /** Evidence of writes to a loop device's backing file; such writes may bypass the device. */
   private String backing(Path sys) throws IOException {
     Path file = sys.resolve("loop/backing_file");
     if (!Files.isReadable(file)) return "";
@@ -121,7 +117,7 @@ final class LinuxChangeStamps {
     return Files.readString(path).strip();
   }
 
-  /** An interrupt does not end the wait early. It is kept for later. */
+  /** An interrupt does not cut the wait short; the interrupt status is preserved. */
   private void sleep() {
     boolean interrupted = Thread.interrupted();
     boolean slept = false;

@@ -23,12 +23,12 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
 /**
- * Files and block devices at absolute paths of this machine.
+ * Files and block devices at absolute paths on this host.
  *
  * <p>{@link #freeze} makes a reflink clone if the file system supports this (xfs, btrfs, bcachefs).
- * The clone is a file without a name in the source's directory, so nothing is left behind after a
- * crash. This needs write permission for the directory. LVM snapshots are not used: a block device
- * is never frozen, and only {@link #changeStamp} can prove that it did not change.
+ * The clone is an unnamed file in the source's directory, so nothing is left behind after a crash.
+ * This needs write permission for the directory. LVM snapshots are not used: a block device is
+ * never frozen, and only {@link #changeStamp} can prove that it did not change.
  */
 public final class LinuxDevices implements Devices {
   private final LinuxChangeStamps stamps;
@@ -92,8 +92,8 @@ public final class LinuxDevices implements Devices {
     LinuxFile file = openUnclaimed(at);
     FileKind kind = kind(file);
     try {
-      // Check the open file, because a user who can change the directory could replace the file
-      // meanwhile.
+      // Check the opened file, not the path: a user who can change the directory could have
+      // replaced the file in the meantime.
       FileStatus opened = FileStatus.of(Path.of(file.pathOfDescriptor()));
       if (identity.isPresent() && !identity.get().equals(opened.identity()))
         throw new UnusablePathException(path + " was replaced by another file");
@@ -106,8 +106,8 @@ public final class LinuxDevices implements Devices {
   }
 
   /**
-   * Whether no other program uses the file. A block device was already opened exclusively, and
-   * programs such as udev lock it for short times.
+   * Whether no other program uses the file. Block devices are not locked: they are already opened
+   * exclusively, and programs such as udev lock them briefly.
    */
   private static boolean isOurs(LinuxFile file, FileKind kind) throws IOException {
     return (kind == FileKind.BLOCK_DEVICE || file.lockAlone()) && file.lockAsDisk();
@@ -234,10 +234,7 @@ public final class LinuxDevices implements Devices {
     }
   }
 
-  /**
-   * Creates the file, or opens an empty one of this user. Another user could read a file of his
-   * own.
-   */
+  /** Creates the file or opens an empty one. It must be ours, or its owner could read the data. */
   private static LinuxFile createdOrEmpty(Path at) throws IOException {
     try {
       return LinuxFile.openToWrite(at, Linux.O_RDWR | Linux.O_CREAT | Linux.O_EXCL);
@@ -251,7 +248,7 @@ public final class LinuxDevices implements Devices {
     }
   }
 
-  /** Empty if no file can be created in the directory. Then no clone is possible. */
+  /** Empty if no file can be created in the directory, in which case cloning is impossible. */
   private static Optional<LinuxFile> nameless(Path source) {
     try {
       return Optional.of(
@@ -275,7 +272,8 @@ public final class LinuxDevices implements Devices {
   }
 
   /**
-   * @throws UnusablePathException also if no file can ever be there, such as below another file
+   * @throws UnusablePathException also if the path can never exist, for example below a regular
+   *     file
    */
   private static Path absolute(String path) throws IOException {
     try {

@@ -20,11 +20,11 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * A file descriptor, for all work on files except bulk reads and writes. Errors name the attempted
- * action, the path and the cause. Thread-safe: a close waits for running calls, because the kernel
- * reuses the number of a closed file.
+ * action, the path and the cause. Thread-safe: closing waits for calls in progress, because the
+ * kernel reuses descriptor numbers.
  */
 final class LinuxFile implements Closeable {
-  /** Signals may interrupt a call. This number of interruptions in a row must be an error. */
+  /** Signals may interrupt a call. This many interruptions in a row indicate an error. */
   private static final int INTERRUPTED_CALLS_MAX = 1000;
 
   /** Longer ranges are zeroed in steps, so that no single call takes minutes. */
@@ -33,15 +33,12 @@ final class LinuxFile implements Closeable {
   /** Maximum size of one read or write, because heap buffers are copied to native memory. */
   private static final int PIECE_BYTES = 1 << 20;
 
-  /** Errors that do not go away by another try, because of the file or the file system. */
+  /** Errors caused by the file or file system, which a retry will not fix. */
   private static final List<Integer> UNUSABLE =
       List.of(
           Linux.ENOTDIR, Linux.EISDIR, Linux.EFBIG, Linux.EROFS, Linux.ENAMETOOLONG, Linux.ELOOP);
 
-  /**
-   * Without O_NONBLOCK, an open would wait for ever at a named pipe. Files and devices ignore the
-   * flag.
-   */
+  /** Without O_NONBLOCK, opening a named pipe would block forever. Files and devices ignore it. */
   private static final int ALWAYS = Linux.O_CLOEXEC | Linux.O_NOCTTY | Linux.O_NONBLOCK;
 
   private static final int OWNER_ONLY = 0600;
@@ -69,8 +66,8 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * As {@link #open}, to write to the path: fails if a part of it has become a symbolic link (rule
-   * U5).
+   * Opens a file for writing. Unlike {@link #open}, fails if a path component has become a symbolic
+   * link (rule U5).
    *
    * @param real the path as resolved by {@link TrustedLinks}
    */
@@ -83,36 +80,34 @@ final class LinuxFile implements Closeable {
     });
   }
 
-  /**
-   * Opens a new file without a name in a directory, for reading and writing. Fails if the file
-   * system does not support this.
-   */
+  /** Opens a new unnamed file for reading and writing. Fails if the file system lacks support. */
   static LinuxFile openNameless(String directory, String description) throws IOException {
     return NativeThreads.call(
         () -> new LinuxFile(description, (int) opened(directory, Linux.O_RDWR | Linux.O_TMPFILE)));
   }
 
-  /** Renames a file. Fails if the new name exists. Durable after a sync of the directory. */
+  /**
+   * Renames a file; fails if the new name exists. The rename is durable after a directory fsync.
+   */
   static void renameToNew(String from, String to) throws IOException {
     NativeThreads.call(() -> {
       long result = uninterrupted(() -> Linux.renameToNew(from, to));
       if (result != -Linux.EINVAL && result != -Linux.ENOSYS)
         return checked("rename " + from + " to", to, result);
-      // A link and a deletion do not replace another file, either.
+      // Fall back to link and delete, which also never replaces an existing file.
       Files.createLink(Path.of(to), Path.of(from));
       Files.delete(Path.of(from));
       return 0L;
     });
   }
 
-  /** Makes the names in a directory durable. */
   static void syncDirectory(String path) throws IOException {
     try (LinuxFile directory = open(path, Linux.O_RDONLY)) {
       directory.call("sync directory", () -> Linux.fsync(directory.fd));
     }
   }
 
-  /** Whether the JDK's exception means a full disk. It has no errno, only a text. */
+  /** Whether the JDK's exception means a full disk. The exception has a message but no errno. */
   static boolean isNoSpace(IOException e) {
     String text = e instanceof FileSystemException f ? f.getReason() : e.getMessage();
     return Linux.errorText(Linux.ENOSPC).equals(text) || Linux.errorText(Linux.EDQUOT).equals(text);
@@ -120,7 +115,7 @@ final class LinuxFile implements Closeable {
 
   /** Whether the JDK's exception means that the path can never be used. */
   static boolean isUnusable(FileSystemException e) {
-    // For ELOOP, the text is longer.
+    // Match by prefix, because the message for ELOOP is longer.
     String reason = String.valueOf(e.getReason());
     return UNUSABLE.stream().anyMatch(errno -> reason.startsWith(Linux.errorText(errno)));
   }
@@ -129,20 +124,17 @@ final class LinuxFile implements Closeable {
     return path;
   }
 
-  /**
-   * Maps its first bytes at this address, over an existing mapping. Returns the address or a
-   * negative errno.
-   */
+  /** Maps the start of the file over an existing mapping. Returns the address or -errno. */
   long map(long address, int bytes) throws IOException {
     return quietly(() -> Linux.mmap(address, bytes, Linux.MAP_SHARED_FIXED, fd));
   }
 
-  /** A path to open this file again, even if it has no name. */
+  /** A path through which this file can be reopened, even if it has no name. */
   String pathOfDescriptor() {
     return "/proc/self/fd/" + fd;
   }
 
-  /** Whether the file belongs to the user of this process and has only one name. */
+  /** Whether the file belongs to the user of this process and has only one hard link. */
   boolean isOwnersOnly() throws IOException {
     Map<String, Object> found = Files.readAttributes(Path.of(pathOfDescriptor()), "unix:uid,nlink");
     return (int) found.get("uid") == TrustedLinks.user() && (int) found.get("nlink") == 1;
@@ -153,7 +145,7 @@ final class LinuxFile implements Closeable {
   }
 
   void resize(long sizeBytes) throws IOException {
-    call("set the size to %d of".formatted(sizeBytes), () -> Linux.ftruncate(fd, sizeBytes));
+    call("set the size (%d bytes) of".formatted(sizeBytes), () -> Linux.ftruncate(fd, sizeBytes));
   }
 
   /** Makes the data and the size durable. */
@@ -162,8 +154,8 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Asks the kernel to begin writing a range to the disk. Errors do not matter: nothing is durable
-   * before {@link #flush}, which reports them, too (rule L3).
+   * Asks the kernel to start writeback of a range. Errors are ignored: nothing is durable before
+   * {@link #flush}, which reports any errors (rule L3).
    */
   void beginWriting(long offset, long lengthBytes) throws IOException {
     quietly(() -> Linux.syncFileRange(fd, offset, lengthBytes, Linux.SYNC_FILE_RANGE_WRITE));
@@ -179,8 +171,8 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Takes an exclusive lock, which ends when the file is closed. Returns false if another open file
-   * of any process has it.
+   * Takes an exclusive lock, which is released when the file is closed. Returns false if another
+   * open file, in any process, holds the lock.
    */
   boolean lockAlone() throws IOException {
     long result = quietly(() -> Linux.flock(fd, Linux.LOCK_EX | Linux.LOCK_NB));
@@ -190,8 +182,8 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Whether a process has the file open for writing. This file must be open only for reading. Empty
-   * if the file system cannot tell.
+   * Whether a process has the file open for writing. This file must be open read-only. Empty if the
+   * file system cannot tell.
    */
   Optional<Boolean> isWritten() throws IOException {
     long result = quietly(() -> Linux.leaseForReading(fd));
@@ -200,10 +192,11 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Locks the file as QEMU does for a disk that it writes. So each of them notices the other.
+   * Takes the locks that QEMU takes on a writable disk, so that QEMU and Backstay detect each
+   * other.
    *
-   * @return false if another open file has these locks or forbids writes; true if the file system
-   *     has no such locks
+   * @return false if another open file holds these locks or forbids writes; otherwise true, even if
+   *     the file system does not support such locks
    */
   boolean lockAsDisk() throws IOException {
     for (long at : DiskLocks.TAKEN) {
@@ -215,10 +208,7 @@ final class LinuxFile implements Closeable {
     return quietly(() -> Linux.isLockedAlone(fd)) <= 0;
   }
 
-  /**
-   * Fills the buffer from the page cache. Returns false if the data are not there, or if the file
-   * system cannot tell.
-   */
+  /** Fills the buffer from the page cache. False on a miss, or if the file system cannot tell. */
   boolean readNow(long offset, ByteBuffer into) throws IOException {
     closing.readLock().lock();
     try {
@@ -232,7 +222,6 @@ final class LinuxFile implements Closeable {
     }
   }
 
-  /** Allocates all of the file's space. */
   void allocate(long sizeBytes) throws IOException {
     call("allocate %d bytes for".formatted(sizeBytes), () -> Linux.fallocate(fd, 0, 0, sizeBytes));
   }
@@ -243,7 +232,7 @@ final class LinuxFile implements Closeable {
     int got =
         (int)
             call(
-                "read %d bytes at %d of".formatted(piece.remaining(), offset),
+                "read %d bytes at offset %d of".formatted(piece.remaining(), offset),
                 () -> Linux.pread(fd, piece, offset));
     into.position(into.position() + got);
     return got;
@@ -256,9 +245,9 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Makes a range read as zeroes (rule L7) and frees its space if possible. This never uses a
-   * simple discard, which may leave the old data readable. If it returns false, the file system
-   * supports none of this and nothing was changed: the caller has to write zeroes.
+   * Makes a range read as zeroes (rule L7) and frees its space if possible. This never uses a plain
+   * discard, which may leave the old data readable. Returns false, with nothing changed, if the
+   * file system cannot zero ranges; the caller must then write zeroes.
    */
   boolean zero(long offset, long lengthBytes) throws IOException {
     long end = offset + lengthBytes;
@@ -268,21 +257,16 @@ final class LinuxFile implements Closeable {
     return true;
   }
 
-  /**
-   * First byte at or after the offset that is not in a hole; {@code otherwise} if there is none.
-   */
+  /** The first data byte at or after the offset; if none, the {@code otherwise} argument. */
   long nextData(long offset, long otherwise) throws IOException {
     long result = quietly(() -> Linux.lseek(fd, offset, Linux.SEEK_DATA));
     if (result == -Linux.ENXIO) return otherwise;
     return result == -Linux.EINVAL || result == -Linux.EOPNOTSUPP
         ? offset
-        : checked("look for data at %d of".formatted(offset), result);
+        : checked("look for data at offset %d of".formatted(offset), result);
   }
 
-  /**
-   * Makes this file share all data of another one. Returns false if the file system does not
-   * support this.
-   */
+  /** Makes this file a reflink clone of another. False if the file system does not support this. */
   boolean cloneOf(LinuxFile source) throws IOException {
     source.closing.readLock().lock();
     try {
@@ -300,7 +284,7 @@ final class LinuxFile implements Closeable {
     try {
       if (closed) return;
       closed = true;
-      // Linux frees the number even if close fails, so it is never called again.
+      // Linux frees the descriptor even if close fails, so close is never retried.
       NativeThreads.call(() -> checked("close", Linux.close(fd)));
     } finally {
       lock.unlock();
@@ -317,7 +301,7 @@ final class LinuxFile implements Closeable {
     int put =
         (int)
             call(
-                "write %d bytes at %d of".formatted(piece.remaining(), offset),
+                "write %d bytes at offset %d of".formatted(piece.remaining(), offset),
                 () -> Linux.pwrite(fd, piece, offset));
     from.position(from.position() + put);
     return put;
@@ -339,7 +323,7 @@ final class LinuxFile implements Closeable {
   private boolean did(long offset, long lengthBytes, SystemCall call) throws IOException {
     long result = quietly(call);
     if (unsupported(result)) return false;
-    checked("zero %d bytes at %d of".formatted(lengthBytes, offset), result);
+    checked("zero %d bytes at offset %d of".formatted(lengthBytes, offset), result);
     return true;
   }
 
@@ -359,7 +343,7 @@ final class LinuxFile implements Closeable {
     return checked(attempted, quietly(call));
   }
 
-  /** Returns the result without an exception, even if it is a negative errno. */
+  /** Returns -errno on failure instead of throwing. */
   private long quietly(SystemCall call) throws IOException {
     closing.readLock().lock();
     try {
@@ -385,7 +369,7 @@ final class LinuxFile implements Closeable {
     throw failure(attempted, path, (int) -result);
   }
 
-  /** Converts an errno to an exception. This is the only place that does so. */
+  /** The only place that converts an errno to an exception. */
   private static IOException failure(String attempted, String path, int errno) {
     String cause = Linux.errorText(errno);
     return switch (errno) {

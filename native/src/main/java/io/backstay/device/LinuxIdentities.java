@@ -7,14 +7,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * Identifies a file or block device, also after a restart of the machine, when device numbers and
- * names such as /dev/sdb may have changed.
- */
+/** Gives a file or block device an identity that survives reboots, unlike device numbers. */
 final class LinuxIdentities {
   private static final Path DEVICES = Path.of("/sys/dev/block");
 
-  /** Files with which drivers identify a device. The first one with a value is used. */
+  /** Sysfs files in which drivers publish a device's id. The first one with a value is used. */
   private static final List<String> OWN =
       List.of(
           "dm/uuid", "md/uuid", "uuid", "nguid", "wwid", "device/wwid", "serial", "device/serial");
@@ -27,7 +24,7 @@ final class LinuxIdentities {
     return numbers.isBlockDevice() ? ofDevice(numbers.blockDevice()) : ofFile(real);
   }
 
-  /** The number of a file system may change in a restart, but the inode number does not. */
+  /** A file system's device number may change at a reboot, but the inode number does not. */
   private static String ofFile(Path real) throws IOException {
     long inode = (long) Files.getAttribute(real, "unix:ino");
     long birth = Linux.birthNanos(real.toString());

@@ -10,7 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Files in the memory file system {@code /dev/shm}, which each Linux has. */
+/** Files in the in-memory file system {@code /dev/shm}, which every Linux system has. */
 public final class LinuxSharedMemories implements SharedMemories {
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final String PREFIX = "backstay-";
@@ -32,7 +32,8 @@ public final class LinuxSharedMemories implements SharedMemories {
   @Override
   public SharedMemory create(String name, int sizeBytes) throws IOException {
     if (sizeBytes <= 0 || sizeBytes % 4096 != 0)
-      throw new IllegalArgumentException("%d bytes are no whole pages".formatted(sizeBytes));
+      throw new IllegalArgumentException(
+          "%d bytes is not a whole number of pages".formatted(sizeBytes));
     Path at = pathOf(name);
     Files.deleteIfExists(at);
     try (LinuxFile file =
@@ -58,8 +59,8 @@ public final class LinuxSharedMemories implements SharedMemories {
   }
 
   /**
-   * Every user can create files there, also one with the name of a file that we lost. He could read
-   * the newest writes in it, and add some of his own (rule U5).
+   * Any user can create files in {@code /dev/shm}, and could reuse the name of a file of ours that
+   * has disappeared. That user could then read recent writes and inject forged ones (rule U5).
    */
   private static boolean isOurs(Path at) throws IOException {
     return Files.isRegularFile(at, LinkOption.NOFOLLOW_LINKS)

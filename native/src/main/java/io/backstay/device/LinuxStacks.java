@@ -12,7 +12,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Finds the files and block devices below a path, and their users, from /sys and /proc.
+ * Uses /sys and /proc to find the files and block devices underlying a path, and what is using
+ * them.
  *
  * <pre>
  *   file --in--> directories, --on the file system of--> partition --part of--> disk
@@ -25,7 +26,7 @@ final class LinuxStacks {
   private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
   private static final Path SWAPS = Path.of("/proc/swaps");
 
-  /** Maximum depth of devices on devices, to detect a circle. */
+  /** Maximum depth of stacked devices, to detect a cycle. */
   private static final int LAYERS_MAX = 32;
 
   private LinuxStacks() {}
@@ -77,17 +78,14 @@ final class LinuxStacks {
     if (file.isPresent()) addTo(bytes, around, file.get().toRealPath(), layer + 1);
   }
 
-  /** The file of a loop device. Empty if the device is not attached or the file has no name. */
+  /** A loop device's backing file. Empty if the device is not attached or the file has no name. */
   static Optional<Path> backingFile(Path sys) throws IOException {
     Path file = sys.resolve("loop/backing_file");
     if (!Files.isReadable(file)) return Optional.empty();
     return Optional.of(Path.of(text(file))).filter(Files::exists);
   }
 
-  /**
-   * Some file systems (btrfs) have a device number of their own. Then the device comes from the
-   * table of mounts.
-   */
+  /** Uses the mount table if the file system has a device number of its own, as btrfs does. */
   private static String deviceOfFileSystem(Path real, FileNumbers numbers) throws IOException {
     if (Files.exists(DEVICES.resolve(numbers.fileSystem()))) return numbers.fileSystem();
     Path source = Path.of("/").resolve(Files.getFileStore(real).name());
@@ -97,8 +95,8 @@ final class LinuxStacks {
   }
 
   /**
-   * The use of a file or device that forbids writes, in words for people: "mounted at /srv". Empty
-   * if there is none, or if the kernel does not tell.
+   * Describes any use of the file or device that makes writing unsafe, such as "mounted at /srv".
+   * Empty if the kernel reports no such use.
    */
   static Optional<String> userOf(Path path) throws IOException {
     Path real = path.toRealPath();
@@ -116,8 +114,8 @@ final class LinuxStacks {
     List<Path> above = new ArrayList<>(list(real.resolve("holders")));
     for (Path one : list(real)) if (Files.exists(one.resolve("partition"))) above.add(one);
     for (Path holder : above) {
-      Optional<String> its = userOf(text(holder.resolve("dev")));
-      if (its.isPresent()) return Optional.of("its part " + name(holder) + " is " + its.get());
+      Optional<String> found = userOf(text(holder.resolve("dev")));
+      if (found.isPresent()) return Optional.of("its part " + name(holder) + " is " + found.get());
       if (!Files.exists(holder.resolve("partition"))) return Optional.of("used by " + name(holder));
     }
     return Optional.empty();
@@ -135,7 +133,8 @@ final class LinuxStacks {
       Optional<Path> backing = backingFile(device);
       if (backing.isEmpty() || !FileNumbers.of(backing.get()).inode().equals(file.inode()))
         continue;
-      String user = userOf(text(device.resolve("dev"))).map(its -> ", which is " + its).orElse("");
+      String user =
+          userOf(text(device.resolve("dev"))).map(value -> ", which is " + value).orElse("");
       return Optional.of("attached as /dev/" + device.getFileName() + user);
     }
     return Optional.empty();
@@ -150,7 +149,7 @@ final class LinuxStacks {
     return Optional.empty();
   }
 
-  /** Prefers "vg0-data" to "dm-3". */
+  /** The device-mapper name if there is one, such as "vg0-data" instead of "dm-3". */
   private static String name(Path sys) throws IOException {
     Path mapped = sys.resolve("dm/name");
     return Files.isReadable(mapped) ? text(mapped) : sys.getFileName().toString();

@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A file in memory, mapped. The mapping ends when there are no more references to it: if a thread
- * still read from unmapped memory, the process would crash.
+ * A memory-mapped file in an in-memory file system. It is unmapped only once nothing references it,
+ * because reading unmapped memory would crash the process.
  */
 final class MappedMemory implements SharedMemory {
   private static final VarHandle LONG =

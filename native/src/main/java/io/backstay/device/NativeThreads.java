@@ -8,17 +8,17 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Platform threads for native calls of virtual threads that may block. During a native call, a
- * virtual thread keeps its carrier, and there are only as many carriers as cores: two slow fsyncs
- * would stop all virtual threads on a machine with two cores. The JDK compensates for this when a
- * {@link java.nio.channels.FileChannel} uses direct IO, but not when a read through the page cache
- * waits for the disk, and not for our calls. Platform threads make these calls directly.
+ * Platform threads that make blocking native calls on behalf of virtual threads. During a native
+ * call, a virtual thread pins its carrier thread, and there are only as many carriers as cores: two
+ * slow fsyncs would stop all virtual threads on a two-core host. The JDK compensates for direct IO
+ * through a {@link java.nio.channels.FileChannel}, but not for page cache misses or for our native
+ * calls. A caller that is already on a platform thread makes the call directly.
  *
- * <p>The change of threads costs about ten microseconds, much less than a flush. Interrupts do not
- * reach the calls: the caller waits for the end and keeps its interrupt.
+ * <p>The thread switch costs about ten microseconds, much less than a flush. Interrupts do not
+ * reach the calls: the caller waits for completion and keeps its interrupt status.
  */
 final class NativeThreads {
-  /** Further calls wait for a free thread. Disks are fastest with many reads at once. */
+  /** Further calls wait for a free thread. Disks are fastest with many concurrent reads. */
   private static final int THREADS_MAX = 64;
 
   private static final int IDLE_SECONDS = 10;
@@ -56,7 +56,7 @@ final class NativeThreads {
       case IOException e -> e;
       case RuntimeException e -> throw e;
       case Error e -> throw e;
-      default -> throw new AssertionError("a native call cannot throw this", cause);
+      default -> throw new AssertionError("unexpected exception from a native call", cause);
     };
   }
 

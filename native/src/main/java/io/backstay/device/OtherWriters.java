@@ -7,24 +7,25 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Finds out if another process has a file or block device open for writing, with or without a lock.
+ * Checks whether another process has a file or block device open for writing, with or without a
+ * lock.
  *
  * <p>For a file, the kernel knows this for all processes, including those of other users and
- * containers. For a block device, only the lists of open files show it. This process may read those
- * of its own user, or all of them as root.
+ * containers. For a block device, the only source is each process's list of open files. Unless this
+ * process runs as root, it can read only the lists of its own user's processes.
  */
 public final class OtherWriters {
   private static final Path PROCESSES = Path.of("/proc");
   private static final String FLAGS = "flags:";
   private static final String UNKNOWN = "another process";
 
-  /** Mask for the flags with which a file was opened. */
+  /** Mask that selects the write access bits from a file's open flags. */
   private static final int WRITES = 3;
 
   private OtherWriters() {}
 
   /**
-   * Checks this before the current process opens the file for writing.
+   * Checks that there is no other writer. Call before this process opens the file for writing.
    *
    * @throws InUseException with the name of the process, if it can be found
    */
@@ -33,10 +34,7 @@ public final class OtherWriters {
     if (writer.isPresent()) throw inUse(at, writer.get());
   }
 
-  /**
-   * The process that has it open for writing, such as "process 4711 (qemu-system-x86)". Empty if it
-   * cannot be found.
-   */
+  /** Names the process that has the file open for writing: "process 4711 (qemu-system-x86)". */
   public static Optional<String> of(Path at) throws IOException {
     boolean isFile = !FileNumbers.of(at).isBlockDevice();
     Optional<Boolean> isWritten = isFile ? isFileWritten(at) : Optional.empty();
@@ -51,13 +49,12 @@ public final class OtherWriters {
     }
   }
 
-  /** For a file whose locks show that it is in use. */
   static InUseException inUse(Path at) throws IOException {
     return inUse(at, process(at).orElse(UNKNOWN));
   }
 
   private static InUseException inUse(Path at, String process) {
-    return new InUseException("cannot write to %s: %s uses it".formatted(at, process));
+    return new InUseException("cannot write to %s: it is in use by %s".formatted(at, process));
   }
 
   private static Optional<String> process(Path at) throws IOException {
@@ -72,7 +69,7 @@ public final class OtherWriters {
           return Optional.of(
               "process %s (%s)".formatted(pid, LinuxStacks.text(process.resolve("comm"))));
       } catch (IOException e) {
-        // The process has just ended, or belongs to another user.
+        // The process has just exited, or belongs to another user.
       }
     }
     return Optional.empty();
@@ -80,8 +77,7 @@ public final class OtherWriters {
 
   private static boolean writes(Path process, Path real, FileNumbers wanted) throws IOException {
     for (Path open : LinuxStacks.list(process.resolve("fd"))) {
-      // Examine only files that may be the same one: a file on an unreachable server would block
-      // this.
+      // Skip files that cannot be ours: a file on an unreachable server would block the check.
       Path target = Files.readSymbolicLink(open);
       boolean maybe =
           wanted.isBlockDevice()

@@ -14,7 +14,7 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/** Replaces small files of the group's directory atomically. Only their owner can read them. */
+/** Atomically replaces small files in the group's directory. Only their owner can read them. */
 public final class SmallFile {
   private static final Set<StandardOpenOption> NEW =
       Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
@@ -24,8 +24,8 @@ public final class SmallFile {
   private SmallFile() {}
 
   /**
-   * Reads a file in a directory that may belong to another user. Fails at a link, which could lead
-   * to a secret of root.
+   * Reads a file in a directory that may belong to another user. Fails on a link, which could point
+   * to one of root's secrets.
    */
   public static byte[] read(Path file) throws IOException {
     try (InputStream content = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -34,8 +34,8 @@ public final class SmallFile {
   }
 
   /**
-   * Like {@link #replace}, for a file whose directory another user can exchange for a link at any
-   * time. Fails at such a link (rule U5).
+   * Like {@link #replace}, but fails if the file's directory is a link. Another user could replace
+   * the directory with a link at any time (rule U5).
    */
   public static void replaceBelowOther(Path file, byte[] content) throws IOException {
     Path parent = file.getParent();
@@ -62,12 +62,12 @@ public final class SmallFile {
   }
 
   /**
-   * After a crash, either the old or the new content is there. For this, it writes a temporary
-   * file, syncs it, renames it and syncs the directory.
+   * Replaces the file atomically: after a crash, it has either the old or the new content. Writes a
+   * temporary file, fsyncs it, renames it and fsyncs the directory.
    */
   public static void replace(Path file, byte[] content) throws IOException {
     Path fresh = file.resolveSibling(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
-    Files.deleteIfExists(fresh); // perhaps a link, if another user can write there
+    Files.deleteIfExists(fresh); // an existing file could be another user's link
     try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
       write(channel, content);
     }

@@ -9,13 +9,13 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 
 /**
- * A FileChannel that stays open after an interrupt. If a thread is interrupted in it, the JDK
- * closes a FileChannel for all threads, so a cancelled transfer would make the volume unusable for
- * all others. This class then repeats the operation on a new channel to the same file (reads and
- * writes by position may be repeated), and keeps the interrupt for the caller.
+ * A FileChannel that survives interrupts. When a thread is interrupted while using a FileChannel,
+ * the JDK closes the channel for all threads, so one cancelled transfer would make the volume
+ * unusable. This class instead retries the operation on a new channel to the same file (positional
+ * reads and writes are idempotent), and preserves the caller's interrupt status.
  */
 final class SteadyChannel implements Closeable {
-  /** Maximum number of interrupts during one operation. More must be an error. */
+  /** Maximum number of interrupts during one operation; more indicates an error. */
   private static final int REPETITIONS_MAX = 10_000;
 
   interface Opener {
@@ -37,7 +37,7 @@ final class SteadyChannel implements Closeable {
     this.channel = opener.open();
   }
 
-  /** As {@link FileChannel#read(ByteBuffer, long)}, but the buffer's position does not change. */
+  /** Like {@link FileChannel#read(ByteBuffer, long)}, but the buffer's position does not change. */
   int read(ByteBuffer into, long offset) throws IOException {
     try {
       return steadily(current -> current.read(into.duplicate(), offset));
@@ -46,7 +46,7 @@ final class SteadyChannel implements Closeable {
     }
   }
 
-  /** As {@link FileChannel#write(ByteBuffer, long)}, but the buffer's position does not change. */
+  /** Like {@link FileChannel#write(ByteBuffer, long)}, but does not move the buffer's position. */
   int write(ByteBuffer from, long offset) throws IOException {
     try {
       return steadily(current -> current.write(from.duplicate(), offset));
@@ -89,7 +89,7 @@ final class SteadyChannel implements Closeable {
 
   private IOException failure(String attempted, int bytes, long offset, IOException cause) {
     String message =
-        "cannot %s %d bytes at %d of %s: %s"
+        "cannot %s %d bytes at offset %d of %s: %s"
             .formatted(attempted, bytes, offset, path, cause.getMessage());
     return LinuxFile.isNoSpace(cause)
         ? new NoSpaceException(message, cause)

@@ -9,9 +9,9 @@ import java.util.ArrayDeque;
 import java.util.Iterator;
 
 /**
- * Resolves the symbolic links of a path that will be written, but only links of this user and of
- * root (rule U5). Another user could change his link to any file at any time, and this process
- * would write there with its own permissions.
+ * Resolves the symbolic links in a path that will be written, following only links owned by this
+ * user or root (rule U5). Another user could repoint a link at any time, and so use our permissions
+ * to overwrite any file.
  */
 final class TrustedLinks {
   private static final int ROOT = 0;
@@ -20,9 +20,9 @@ final class TrustedLinks {
   private TrustedLinks() {}
 
   /**
-   * Returns a path without links to the same file or device, which may not exist.
+   * Returns the path with all links resolved. The file or device need not exist.
    *
-   * @throws UnusablePathException if there is a link of another user
+   * @throws UnusablePathException if the path contains a link owned by another user
    */
   static Path follow(Path absolute) throws IOException {
     ArrayDeque<Path> names = new ArrayDeque<>();
@@ -41,7 +41,8 @@ final class TrustedLinks {
         at = next;
         continue;
       }
-      if (++links > LINKS_MAX) throw new UnusablePathException("too many links in " + absolute);
+      if (++links > LINKS_MAX)
+        throw new UnusablePathException("too many symbolic links in " + absolute);
       requireTrusted(next);
       Path target = Files.readSymbolicLink(next);
       if (target.isAbsolute()) at = target.getRoot();
@@ -53,7 +54,7 @@ final class TrustedLinks {
     return at;
   }
 
-  /** Resolves only the directory of the path. The last name stays as it is. */
+  /** Resolves only the directory of the path. The last component is left unchanged. */
   static Path followParent(Path absolute) throws IOException {
     return follow(absolute.getParent()).resolve(absolute.getFileName());
   }
@@ -62,11 +63,10 @@ final class TrustedLinks {
     int owner = (int) Files.getAttribute(link, "unix:uid", LinkOption.NOFOLLOW_LINKS);
     if (owner == ROOT || owner == user()) return;
     throw new UnusablePathException(
-        "%s is a symbolic link of user %s, who could change it at any time; give the path to which it leads"
+        "%s is a symbolic link owned by user %s, who could change it at any time; specify the link's target instead"
             .formatted(link, Files.getOwner(link, LinkOption.NOFOLLOW_LINKS).getName()));
   }
 
-  /** The user of this process. */
   static int user() throws IOException {
     return (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
   }

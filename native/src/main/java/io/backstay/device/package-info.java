@@ -1,6 +1,6 @@
 /**
- * The real {@link io.backstay.seam.BlockDevice}, {@link io.backstay.seam.Devices} and {@link
- * io.backstay.seam.Directory} on Linux: direct IO, sparse files, block devices, reflinks, evidence
- * of changes. Only {@code Linux} contains the system calls that the JDK does not have.
+ * The Linux implementations of {@link io.backstay.seam.BlockDevice}, {@link
+ * io.backstay.seam.Devices} and {@link io.backstay.seam.Directory}: direct IO, sparse files, block
+ * devices, reflinks and change detection. All system calls that the JDK lacks are in {@code Linux}.
  */
 package io.backstay.device;

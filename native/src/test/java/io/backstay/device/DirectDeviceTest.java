@@ -49,7 +49,7 @@ class DirectDeviceTest {
     }
 
     @Test
-    void directIoIsUsedWhereTheFileSystemHasIt() throws IOException {
+    void directIoIsUsedIfTheFileSystemSupportsIt() throws IOException {
       String type = Files.getFileStore(directory).type();
       assumeThat(type).isIn("ext2", "ext3", "ext4", "xfs", "btrfs");
       try (BlockDevice device = create(MIB)) {
@@ -114,7 +114,7 @@ class DirectDeviceTest {
     }
 
     @Test
-    void aSizeThatIsNoMultipleOfTheAlignmentIsReadAndWrittenToItsEnd() throws IOException {
+    void aDeviceWithAnUnalignedSizeIsReadAndWrittenToItsEnd() throws IOException {
       try (BlockDevice device = create(MIB + 512)) {
         assertThat(device.sizeBytes()).isEqualTo(MIB + 512);
         device.write(MIB, filled(512, 7));
@@ -131,7 +131,7 @@ class DirectDeviceTest {
     @Test
     void anUnreadableBlockIsNamedWithinTheRange() throws IOException {
       try (BlockDevice device = create(4 * MIB)) {
-        // The data after the end of the backing file cannot be read any more.
+        // Data past the end of the backing file can no longer be read.
         try (FileChannel backing =
             FileChannel.open(directory.resolve("backing"), StandardOpenOption.WRITE)) {
           backing.truncate(MIB + 64 * 1024);
@@ -145,7 +145,7 @@ class DirectDeviceTest {
   }
 
   @Test
-  void aFullDiskIsAnErrorOfItsOwn(@TempDir Path directory) throws IOException {
+  void aFullDiskIsADistinctError(@TempDir Path directory) throws IOException {
     Optional<LoopDevice> loop = LoopDevice.over(directory.resolve("backing"), 8 * MIB);
     assumeThat(loop).as("there is a loop device").isPresent();
     Path mounted = Files.createDirectory(directory.resolve("mounted"));

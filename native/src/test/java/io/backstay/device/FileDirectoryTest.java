@@ -28,7 +28,7 @@ class FileDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void whatIsMadeIsForItsOwnerAlone() throws IOException {
+  void createdFilesAreAccessibleOnlyToTheirOwner() throws IOException {
     Directory made = create();
     made.append("file").close();
     made.createDevice("image", 4096).close();
@@ -40,7 +40,7 @@ class FileDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void theNumberOfInodesIsTheOneThatStatPrints() throws Exception {
+  void theInodeCountMatchesStat() throws Exception {
     Process stat = new ProcessBuilder("stat", "-f", "-c", "%c", directory.toString()).start();
     long total = Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).trim());
     assertThat(create().inodes().map(Inodes::total).orElse(0L)).isEqualTo(total);
@@ -58,7 +58,7 @@ class FileDirectoryTest extends DirectoryContract {
     assertThat(made.list()).isEmpty();
   }
 
-  /** Root writes in directories of servers that run as another user (rule N11). */
+  /** Root writes to the directories of servers that run as another user (rule N11). */
   @Test
   void nothingIsReadOrWrittenThroughALink() throws IOException {
     Directory made = create();
@@ -72,9 +72,9 @@ class FileDirectoryTest extends DirectoryContract {
     assertThat(secret).hasBinaryContent(new byte[] {7});
   }
 
-  /** The old disk is connected again while a new one is in use. */
+  /** The old disk is reconnected while a new one is in use. */
   @Test
-  void nothingIsWrittenToADirectoryThatWasPutInTheSamePlace() throws IOException {
+  void nothingIsWrittenToASubstitutedDirectory() throws IOException {
     FileDirectory made = FileDirectory.at(directory.resolve("a"));
     Directory child = made.child("child");
     child.publish("metadata", new byte[] {1});

@@ -18,7 +18,7 @@ class HugePagesTest {
   private static final Path MODE = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
   @Test
-  void longMemoryIsZeroAndOfLongPieces() throws IOException {
+  void aLargeAllocationIsZeroedAndUsesHugePages() throws IOException {
     assumeThat(MODE).exists();
     assumeThat(Files.readString(MODE)).doesNotContain("[never]");
 
@@ -43,7 +43,7 @@ class HugePagesTest {
   }
 
   @Test
-  void sharedMemoryIsOfLongPiecesAndTheNextProcessFindsItsBytes() throws IOException {
+  void sharedMemoryUsesHugePagesAndIsVisibleToTheNextProcess() throws IOException {
     assumeThat(MODE).exists();
     LinuxSharedMemories memories = LinuxSharedMemories.ofThisMachine();
     String name = "huge-pages-test-" + ProcessHandle.current().pid();
@@ -64,7 +64,7 @@ class HugePagesTest {
   }
 
   @Test
-  void whatNobodyRefersToIsUnmapped() throws IOException {
+  void unreferencedMemoryIsUnmapped() throws IOException {
     long address = address(HugePages.allocate(4 * MIB));
 
     for (int i = 0; i < 1000 && isMapped(address); i++) System.gc();
@@ -82,7 +82,7 @@ class HugePagesTest {
         .anyMatch(line -> line.startsWith(begin));
   }
 
-  /** A value from the kernel about the mapping of this memory. */
+  /** A value that the kernel reports for this memory's mapping. */
   private static int kibibytes(ByteBuffer memory, String what) throws IOException {
     long address = address(memory);
     boolean here = false;

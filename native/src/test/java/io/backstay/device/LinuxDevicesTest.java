@@ -67,7 +67,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void aPipeIsRefusedAndHoldsNobody() throws IOException {
+  void aPipeIsRefusedWithoutBlocking() throws IOException {
     String pipe = path("pipe");
     assumeThat(LoopDevice.run("mkfifo", pipe).status()).isZero();
     assertThatThrownBy(() -> devices().examine(pipe)).hasMessageContaining("neither");
@@ -76,7 +76,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void linksLeadToWhatTheyNameAndBrokenOnesAreSaidSo() throws IOException {
+  void linksAreFollowedAndBrokenLinksAreReported() throws IOException {
     devices().create(path("real"), 4096).close();
     Files.createSymbolicLink(directory.resolve("link"), directory.resolve("real"));
     Files.createSymbolicLink(directory.resolve("broken"), directory.resolve("none"));
@@ -87,7 +87,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   /**
-   * Rule U5: the other user could read our data, or direct our writes to a file that only we may
+   * Rule U5: the other user could read our data, or redirect our writes to a file that only we may
    * write.
    */
   @Test
@@ -110,7 +110,7 @@ class LinuxDevicesTest extends DevicesContract {
             () -> devices().delete(below)))
       assertThatThrownBy(writes)
           .isInstanceOf(UnusablePathException.class)
-          .hasMessageContaining(link + " is a symbolic link of user nobody");
+          .hasMessageContaining(link + " is a symbolic link owned by user nobody");
     assertThat(real).isDirectoryContaining("glob:**file");
 
     Path own = Files.createSymbolicLink(directory.resolve("own"), Path.of("./real/../real"));
@@ -131,9 +131,9 @@ class LinuxDevicesTest extends DevicesContract {
     assertThat(real).isEmptyDirectory();
   }
 
-  /** Otherwise, a restore would wait as for a full disk. */
+  /** Otherwise, a restore would wait as if the disk were full. */
   @Test
-  void pathsWhereNoFileCanEverBeAreRefusedByEveryCall() throws IOException {
+  void impossiblePathsAreRefusedByEveryCall() throws IOException {
     Path file = Files.createFile(directory.resolve("file"));
     Path circle = directory.resolve("circle");
     Files.createSymbolicLink(circle, circle);
@@ -149,7 +149,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void theIdentityStaysOverARename() throws IOException {
+  void theIdentitySurvivesARename() throws IOException {
     devices().create(path("a"), 4096).close();
     String before = devices().examine(path("a")).identity();
     Files.move(directory.resolve("a"), directory.resolve("b"));
@@ -173,7 +173,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void freezingLeavesNoNameBehind() throws IOException {
+  void freezingLeavesNoFileBehind() throws IOException {
     devices().create(path("source"), 4096).close();
     Optional<BlockDevice> frozen = devices().freeze(path("source"));
     if (frozen.isPresent()) frozen.get().close();
@@ -216,7 +216,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void theProcessThatWritesIsNamed() throws IOException {
+  void theWritingProcessIsNamed() throws IOException {
     devices().create(path("disk"), 4096).close();
     try (OtherProcess other = OtherProcess.writing(path("disk"))) {
       assertThatThrownBy(() -> devices().openAlone(path("disk"), Devices.Caching.DIRECT))
@@ -238,7 +238,7 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void qemuSeesThatAnImageIsWritten() throws IOException {
+  void qemuDetectsThatAnImageIsBeingWritten() throws IOException {
     assumeThat(LoopDevice.run("qemu-io", "--version").status()).as("qemu-io").isZero();
     devices().create(path("disk"), 1 << 20).close();
     try (BlockDevice _ = devices().openAlone(path("disk"), Devices.Caching.DIRECT)) {
@@ -255,13 +255,13 @@ class LinuxDevicesTest extends DevicesContract {
   }
 
   @Test
-  void aFileIsToldByItsInodeAndAReadableTime() throws Exception {
+  void aFileIsDescribedByItsInodeAndAReadableTime() throws Exception {
     Path file = Files.write(directory.resolve("source"), new byte[512]);
     Devices devices = new LinuxDevices(Time.system());
     SourceIdentity found = SourceIdentity.at(devices, file.toString());
     assumeThat(found.device()).as("no time of birth").doesNotStartWith(Devices.INODE_ONLY);
     assertThat(found.toString())
-        .startsWith("the file with inode " + Files.getAttribute(file, "unix:ino") + " that was")
-        .containsPattern(" made at 2\\d{3}-\\d\\d-\\d\\dT");
+        .startsWith("the file with inode " + Files.getAttribute(file, "unix:ino") + ", created at")
+        .containsPattern(" created at 2\\d{3}-\\d\\d-\\d\\dT");
   }
 }

@@ -19,12 +19,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Our constants and struct layouts are those of the kernel, and errors are converted correctly. */
+/** Our constants and struct layouts match the kernel's, and errors are converted correctly. */
 class LinuxFileTest {
   @TempDir private Path directory;
 
   @Test
-  void theFragmentSizeIsTheOneThatTheJdkFinds() throws IOException {
+  void theFragmentSizeMatchesTheJdk() throws IOException {
     try (LinuxFile file = create("file")) {
       assertThat(file.fragmentBytes()).isEqualTo(Files.getFileStore(directory).getBlockSize());
     }
@@ -42,7 +42,7 @@ class LinuxFileTest {
   }
 
   @Test
-  void aNamelessFileHasBytesAndNoName() throws IOException {
+  void anAnonymousFileHasDataButNoName() throws IOException {
     LinuxFile file;
     try {
       file = LinuxFile.openNameless(directory.toString(), "nameless");
@@ -103,7 +103,7 @@ class LinuxFileTest {
     try (LinuxFile readOnly = LinuxFile.open(there.toString(), Linux.O_RDONLY)) {
       assertThatThrownBy(() -> readOnly.write(0, ByteBuffer.allocate(1)))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("write 1 bytes at 0 of " + there);
+          .hasMessageContaining("write 1 bytes at offset 0 of " + there);
     }
     if (!LoopDevice.isRoot()) {
       Files.setPosixFilePermissions(there, java.util.Set.of());
@@ -113,7 +113,7 @@ class LinuxFileTest {
   }
 
   @Test
-  void aClosedFileIsNeverAnotherOne() throws IOException {
+  void aClosedFileNeverRefersToAnotherFile() throws IOException {
     LinuxFile file = create("file");
     file.close();
     file.close();
@@ -126,7 +126,7 @@ class LinuxFileTest {
   }
 
   @Test
-  void blockedNativeCallsLeaveTheCarriersOfVirtualThreadsFree() throws Exception {
+  void blockedNativeCallsDoNotPinCarrierThreads() throws Exception {
     int calls = Runtime.getRuntime().availableProcessors() + 2;
     CountDownLatch blocked = new CountDownLatch(1);
     CountDownLatch started = new CountDownLatch(Math.min(calls, 16));

@@ -13,9 +13,12 @@ import org.junit.jupiter.api.Test;
 class LinuxTest {
   private static final int EBADF = 9;
 
-  /** Virtual threads share few system threads, and the next call there replaces the errno. */
+  /**
+   * Virtual threads share a few system threads, and the next call on the same system thread
+   * overwrites errno.
+   */
   @Test
-  void aFailedCallTellsItsOwnErrnoOnVirtualThreads() throws Exception {
+  void aFailedCallReportsItsOwnErrnoOnVirtualThreads() throws Exception {
     List<Future<Integer>> wrong = new ArrayList<>();
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (int thread = 0; thread < 64; thread++) {
@@ -42,12 +45,12 @@ class LinuxTest {
   }
 
   @Test
-  void namesOutsideOfAsciiAreFound() {
+  void nonAsciiNamesAreFound() {
     assertThat(Linux.open("/proc/größe-名前", Linux.O_RDONLY, 0)).isEqualTo(-Linux.ENOENT);
   }
 
   @Test
-  void aBufferIsReadFromItsPositionOn() throws Exception {
+  void aBufferIsReadFromItsPosition() throws Exception {
     int fd = Linux.open("/proc/self/stat", Linux.O_RDONLY, 0);
     for (ByteBuffer into : List.of(ByteBuffer.allocateDirect(4), ByteBuffer.allocate(4))) {
       into.position(3);

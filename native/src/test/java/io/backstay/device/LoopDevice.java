@@ -37,7 +37,7 @@ final class LoopDevice implements AutoCloseable {
     return path;
   }
 
-  /** Called after its file was made longer. */
+  /** Call this after the backing file has grown. */
   void adoptSize() throws IOException {
     Result result = run("losetup", "--set-capacity", path);
     if (result.status() != 0) throw new IOException("losetup: " + result.output());

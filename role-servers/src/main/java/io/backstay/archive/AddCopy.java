@@ -1,6 +1,8 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.repair.MetadataRebuild;
+import io.backstay.archive.retention.DeletedVolumes;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -8,8 +10,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.repair.MetadataRebuild;
-import io.backstay.retention.DeletedVolumes;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adds a volume to this archive. If the same volume was cleared, its points come back (rule U13).
- * If images of an earlier volume with lost metadata are found, they are used again.
+ * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted (rule
+ * U13). If its metadata was lost, its existing images are reused.
  */
 record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes deleted)
     implements Task<ArchiveVolume, Work.AddVolume> {
@@ -41,9 +41,9 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
     String server = parts.config().name();
     if (record.volume().equals(start.volume()) && record.copies().contains(server)) return before;
     throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "the record is not for this volume on this archive")
+        Refusal.of(RefusalCode.BAD_INPUT, "the record is for a different volume or archive")
             .attempted("add %s on %s".formatted(start.volume(), server))
-            .found("a record of %s on %s".formatted(record.volume(), record.copies())));
+            .found("a record for %s on %s".formatted(record.volume(), record.copies())));
   }
 
   @Override
@@ -63,10 +63,7 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
                     .orElseGet(() -> before.ready(add.record(), record)));
   }
 
-  /**
-   * Finds the files of a volume whose metadata was lost (rule X9). Empty if there are none, as for
-   * a new volume.
-   */
+  /** Finds the files of a volume that lost its metadata (rule X9). A new volume has none. */
   private Optional<ArchiveVolume> foundAgain(
       ArchiveVolume volume, Signed signed, ProtectionRecord record) throws IOException {
     if (!volume.isNew()) return Optional.empty();
@@ -75,7 +72,7 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
     for (String left : found.left()) LOG.warn("{}: not used: {}", record.volume(), left);
     if (found.metadata().images().isEmpty()) return Optional.empty();
     LOG.warn(
-        "{}: its metadata were lost and have been rebuilt from {} images and their diffs",
+        "{}: the volume's metadata was lost and has been rebuilt from {} images and their diffs",
         record.volume(),
         found.metadata().images().size());
     return Optional.of(found.metadata());

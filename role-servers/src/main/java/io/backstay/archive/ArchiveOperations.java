@@ -1,7 +1,23 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
-import io.backstay.intake.Intakes;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.intake.Intakes;
+import io.backstay.archive.points.ArchiveParts;
+import io.backstay.archive.points.EarlierVolumes;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.repair.HealWork;
+import io.backstay.archive.repair.RestoreDrillRun;
+import io.backstay.archive.repair.SourceProofWork;
+import io.backstay.archive.repair.VerifyRun;
+import io.backstay.archive.retention.ApplyWork;
+import io.backstay.archive.retention.DeletedVolumes;
+import io.backstay.archive.retention.Locks;
+import io.backstay.archive.retention.MergeWork;
+import io.backstay.archive.retention.PointDeletion;
+import io.backstay.archive.retention.RemovalCheck;
+import io.backstay.archive.retention.RetainWork;
+import io.backstay.archive.retention.SetRetentionWork;
 import io.backstay.model.Heal;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
@@ -14,22 +30,6 @@ import io.backstay.model.RestoreDrill;
 import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.points.ArchiveParts;
-import io.backstay.points.EarlierVolumes;
-import io.backstay.points.PointImages;
-import io.backstay.points.VolumeHistories;
-import io.backstay.repair.HealWork;
-import io.backstay.repair.RestoreDrillRun;
-import io.backstay.repair.SourceProofWork;
-import io.backstay.repair.VerifyRun;
-import io.backstay.retention.ApplyWork;
-import io.backstay.retention.DeletedVolumes;
-import io.backstay.retention.Locks;
-import io.backstay.retention.MergeWork;
-import io.backstay.retention.PointDeletion;
-import io.backstay.retention.RemovalCheck;
-import io.backstay.retention.RetainWork;
-import io.backstay.retention.SetRetentionWork;
 import io.backstay.server.RoleParts;
 import io.backstay.target.Targets;
 import io.backstay.volume.LedgerEntry;
@@ -149,7 +149,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
     return retentions;
   }
 
-  /** Shows the effect of a merge or an apply, without any change. */
+  /** Shows the effect of a merge or an apply, without changing anything. */
   Reply.Fates plan(Command.PlanRemoval plan) throws RefusedException, IOException {
     ArchiveVolume volume = locks.noted(store.get(plan.volume()));
     Iterable<RemovalDecision> fates =
@@ -165,7 +165,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
   @Override
   public void prepare(Command.Start start)
       throws RefusedException, IOException, InterruptedException {
-    earlier.putAside(start.work());
+    earlier.setAside(start.work());
     if (start.work() instanceof Work.ClearVolume) intakes.displace(start.volume());
   }
 
@@ -186,7 +186,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
     return assigned.admit(mayDestroy ? locks.noted(before) : before, start);
   }
 
-  /** The points of a cleared volume can be read, brought back, and at last deleted. */
+  /** A cleared volume can only be read, undeleted or permanently deleted. */
   private static void requireHarmless(Command.Start start) throws RefusedException {
     switch (start.work().kind()) {
       case RESTORE, VERIFY, CLEAR_VOLUME -> {}
@@ -195,7 +195,8 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
               Refusal.of(RefusalCode.WRONG_STATE, "the volume was cleared")
                   .attempted("%s of %s".formatted(start.work().kind().word(), start.volume()))
                   .next(
-                      "bring it back first: backstay undelete " + Names.volumeOf(start.volume())));
+                      "undelete the volume first: backstay undelete "
+                          + Names.volumeOf(start.volume())));
     }
   }
 

@@ -1,10 +1,16 @@
 package io.backstay.archive;
 
-import io.backstay.export.OpenExports;
-import io.backstay.images.ArchiveVolume;
-import io.backstay.intake.DiffIntake;
-import io.backstay.intake.Intakes;
-import io.backstay.intake.SessionAgreement;
+import io.backstay.archive.export.OpenExports;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.intake.DiffIntake;
+import io.backstay.archive.intake.Intakes;
+import io.backstay.archive.intake.SessionAgreement;
+import io.backstay.archive.points.EarlierVolumes;
+import io.backstay.archive.points.KnownDamage;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.retention.DeletedVolumes;
+import io.backstay.archive.retention.PointDeletion;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -14,12 +20,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.nbd.VolumeDoor;
-import io.backstay.points.EarlierVolumes;
-import io.backstay.points.KnownDamage;
-import io.backstay.points.PointImages;
-import io.backstay.points.VolumeHistories;
-import io.backstay.retention.DeletedVolumes;
-import io.backstay.retention.PointDeletion;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.CommandRights;
 import io.backstay.server.DestroyCheck;
@@ -54,8 +54,9 @@ import java.util.Optional;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The archive role. {@link Intakes} receives images, and one metadata write makes an image a point.
- * {@link RestoreRun} restores points. All operations start through {@link ArchiveOperations}.
+ * The archive role. {@link Intakes} receives images, and a single metadata write turns an image
+ * into a point. {@link RestoreRun} restores points. All operations start through {@link
+ * ArchiveOperations}.
  */
 public final class ArchiveService implements RoleService {
   private final RoleParts parts;
@@ -74,13 +75,13 @@ public final class ArchiveService implements RoleService {
   private final Optional<OpenExports> exports;
   private final Optional<SharedMemories> memories;
 
-  /** For an archive without exports. */
+  /** Creates an archive that serves no exports. */
   public ArchiveService(RoleParts parts) throws IOException {
     this(parts, Optional.empty());
   }
 
   /**
-   * @param memories of this machine, for its boot id
+   * @param memories this host's shared memory, used for its boot id
    * @param door serves the exports to clients
    */
   public ArchiveService(RoleParts parts, SharedMemories memories, VolumeDoor door)
@@ -88,7 +89,6 @@ public final class ArchiveService implements RoleService {
     this(parts, Optional.of(new Way(memories, door)));
   }
 
-  /** The parts that are needed to serve exports. */
   private record Way(SharedMemories memories, VolumeDoor door) {}
 
   private ArchiveService(RoleParts parts, Optional<Way> way) throws IOException {
@@ -140,7 +140,7 @@ public final class ArchiveService implements RoleService {
 
   @Override
   public void leaveFor(CatalogView view) throws RefusedException, IOException {
-    earlier.putAside(view);
+    earlier.setAside(view);
   }
 
   @Override
@@ -152,12 +152,12 @@ public final class ArchiveService implements RoleService {
             .register(registry);
     MultiGauge ages =
         MultiGauge.builder("backstay.restorable.age")
-            .description("age of the newest state of the volume that can be restored here")
+            .description("age of the volume's newest restorable state on this archive")
             .baseUnit("seconds")
             .register(registry);
     MultiGauge stored =
         MultiGauge.builder("backstay.volume.stored")
-            .description("disk space of the volume's images and diffs")
+            .description("disk space used by the volume's images and diffs")
             .baseUnit("bytes")
             .register(registry);
     MultiGauge proven =
@@ -170,16 +170,13 @@ public final class ArchiveService implements RoleService {
         () -> {
           proven.register(provenAges(), true);
           points.register(rows(point -> point.time().getEpochSecond()), true);
-          // Computed for each request, because ages also grow between two refreshes.
+          // Computed on each request, because ages keep growing between refreshes.
           ages.register(rows(this::ageSeconds), true);
           stored.register(storedBytes(), true);
         });
   }
 
-  /**
-   * The age of a point. It does not grow while there is evidence that nothing was written (rule
-   * M4).
-   */
+  /** A point's age. It stops growing while the volume is known to have no writes (rule M4). */
   private double ageSeconds(Point point) {
     return secondsSince(point.unchangedUntil());
   }
@@ -233,12 +230,15 @@ public final class ArchiveService implements RoleService {
     histories.stop();
   }
 
-  /** Another archive releases its own holds only, and a proxy makes one kind only (rule U9). */
+  /**
+   * Another archive may release only its own holds, and a proxy may hold points only for
+   * replications (rule U9).
+   */
   private static String holder(Peer peer, String operation) throws RefusedException {
     if (peer.role() == Role.ARCHIVE) return peer.name() + "/" + operation;
     if (peer.role() != Role.PROXY || Hold.isForReplica(operation)) return operation;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "a proxy holds points for replications only")
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "a proxy may hold points only for replication")
             .attempted("hold a point")
             .found("%s for %s".formatted(peer.name(), operation)));
   }
@@ -303,13 +303,13 @@ public final class ArchiveService implements RoleService {
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
-              "an archive does not know " + command.getClass().getSimpleName());
+              "an archive does not support " + command.getClass().getSimpleName());
     };
   }
 
   private OpenExports exports() throws RefusedException {
     return exports.orElseThrow(
-        () -> new RefusedException(RefusalCode.UNSUPPORTED, "this archive serves no exports"));
+        () -> new RefusedException(RefusalCode.UNSUPPORTED, "this archive does not serve exports"));
   }
 
   private Reply.VolumeFacts facts(ArchiveVolume volume) {
@@ -343,7 +343,7 @@ public final class ArchiveService implements RoleService {
                 volume.retentionFacts(parts.time().now()))));
   }
 
-  /** Receives an image or diffs, or sends a point to the volume's storage. */
+  /** Receives an image or diffs, or sends a point to the volume's storage server. */
   @Override
   public void converse(Channel channel, Message opening)
       throws RefusedException, IOException, InterruptedException {
@@ -366,7 +366,7 @@ public final class ArchiveService implements RoleService {
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
-              "an archive does not take a " + opening.getClass().getSimpleName());
+              "an archive does not accept a " + opening.getClass().getSimpleName());
     }
   }
 }

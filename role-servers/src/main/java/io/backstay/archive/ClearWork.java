@@ -1,16 +1,16 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.Deletion;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.retention.DeletedVolumes;
+import io.backstay.archive.retention.RemovalCheck;
 import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.points.PointImages;
-import io.backstay.points.VolumeHistories;
-import io.backstay.retention.DeletedVolumes;
-import io.backstay.retention.RemovalCheck;
 import io.backstay.server.RoleParts;
+import io.backstay.volume.Deletion;
 import io.backstay.volume.GrantUse;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
@@ -22,8 +22,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Removes a volume and all its points from this archive. They stay recoverable for some days (rule
- * U13). If the volume was put aside before, its points are deleted for good.
+ * Removes a volume and all its points from this archive. The points stay recoverable for a few days
+ * (rule U13). If the volume is already quarantined, its points are deleted permanently.
  */
 record ClearWork(
     RoleParts parts,
@@ -45,12 +45,11 @@ record ClearWork(
   public Conclusion<ArchiveVolume> attempt(RunningOperation operation, Work.ClearVolume clear)
       throws RefusedException, IOException, InterruptedException {
     ArchiveVolume volume = store.get(operation.volume());
-    // Clients may have connected since the storage was asked, because this operation may have
-    // waited.
-    if (!volume.images().isEmpty() && !Names.isPutAside(volume.volume()))
+    // Check again: clients may have connected while this operation was waiting to run.
+    if (!volume.images().isEmpty() && !Names.isSetAside(volume.volume()))
       for (String storage : volume.record().get().storages())
         ConnectedClients.requireNone(parts.servers(), storage, volume.volume());
-    boolean isForGood = volume.images().isEmpty() || Names.isPutAside(volume.volume());
+    boolean isForGood = volume.images().isEmpty() || Names.isSetAside(volume.volume());
     Optional<ArchiveVolume> kept =
         isForGood
             ? deleted.keptBy(operation.operation())

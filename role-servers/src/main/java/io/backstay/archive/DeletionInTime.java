@@ -1,9 +1,9 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.retention.DeletedVolumes;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
-import io.backstay.retention.DeletedVolumes;
 import io.backstay.seam.Gate;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.Operations;
@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes the volumes and points that an operator deleted 7 days ago (rule U13). Points are removed
- * by an ordinary {@link Work.Retain}, so this never runs beside other changes of the volume, and
- * needs no schedule.
+ * by an ordinary {@link Work.Retain}, so removal never overlaps other changes to the volume. No
+ * schedule is needed.
  */
 final class DeletionInTime {
   private static final Logger LOG = LoggerFactory.getLogger(DeletionInTime.class);
@@ -45,7 +45,7 @@ final class DeletionInTime {
   }
 
   void start() {
-    parts.time().fork("remove what was deleted", this::untilEnded);
+    parts.time().fork("purge deleted data", this::untilEnded);
   }
 
   void stop() {
@@ -55,7 +55,8 @@ final class DeletionInTime {
   private void untilEnded() {
     try {
       while (!ended.await(LOOK_EVERY)) {
-        // After a long absence, this archive does not know what was brought back (rule R0b).
+        // Ask the catalog first: a volume may have been undeleted while this archive was offline
+        // (rule R0b).
         Optional<CatalogView> view = catalog();
         if (view.isEmpty()) continue;
         volumes.deleteInTime(view.get());
@@ -74,7 +75,6 @@ final class DeletionInTime {
     }
   }
 
-  /** Whether the time of one of its deleted points is over. */
   private boolean isDue(ArchiveVolume volume) {
     return !volume.isDeleted()
         && volume.deletedPoints().values().stream()
@@ -86,7 +86,7 @@ final class DeletionInTime {
     try {
       operations.start(new Command.Start(operation, volume, 0, new Work.Retain()));
     } catch (RefusedException | IOException e) {
-      LOG.info("{}: its deleted points are removed later: {}", volume, e.getMessage());
+      LOG.info("{}: deleted points will be purged later: {}", volume, e.getMessage());
     }
   }
 }

@@ -1,12 +1,12 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.PointImage;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointImages;
 import io.backstay.model.Hold;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.points.PointImages;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.volume.OperationRole.Conclusion;
@@ -17,14 +17,15 @@ import java.io.IOException;
 import java.util.function.ToLongFunction;
 
 /**
- * Reads a point. The point is held from the ledger entry to the end of the operation (rule X10).
+ * Reads a point. The point is protected by a hold from the time the ledger entry is written until
+ * the operation finishes (rule X10).
  *
  * @param gid the point to read
  */
 record HeldPointWork<W extends Work>(
     RoleParts parts, PointImages points, ToLongFunction<W> gid, Reading<W> reading)
     implements Task<ArchiveVolume, W> {
-  /** Reads the image for one kind of work. */
+
   interface Reading<W> {
     WorkResult read(RunningOperation operation, PointImage image, W work)
         throws RefusedException, IOException, InterruptedException;

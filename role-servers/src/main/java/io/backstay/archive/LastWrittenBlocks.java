@@ -1,14 +1,14 @@
 package io.backstay.archive;
 
-import io.backstay.history.DiffLayer;
-import io.backstay.history.DiffStore;
-import io.backstay.history.KeptDiff;
-import io.backstay.images.PointImage;
+import io.backstay.archive.diffs.DiffLayer;
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.points.VolumeHistories;
 import io.backstay.model.Point;
 import io.backstay.model.RefusedException;
-import io.backstay.points.PointImages;
-import io.backstay.points.RestorablePoints;
-import io.backstay.points.VolumeHistories;
 import io.backstay.seam.BufferPool;
 import io.backstay.wire.LastWritten;
 import io.backstay.wire.Payload;
@@ -18,9 +18,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds the blocks with the last writes before the newest point of a volume (rule P3). */
+/** Finds the most recently written blocks as of a volume's newest point (rule P3). */
 record LastWrittenBlocks(VolumeHistories histories, PointImages points) {
-  /** There may have been no writes between some cuts. */
+  /** How many diffs to search; the newest ones may contain no writes. */
   private static final int DIFFS_MAX = 64;
 
   private static final int BLOCK_BYTES = LastWritten.BLOCK_BYTES;
@@ -52,9 +52,9 @@ record LastWrittenBlocks(VolumeHistories histories, PointImages points) {
       Optional<Long> next = written.nextHeld(0);
       while (next.filter(at -> at < end).isPresent() && blocks.size() < LastWritten.BLOCKS_MAX) {
         long offset = next.get() / BLOCK_BYTES * BLOCK_BYTES;
-        int its = checksum(image, offset);
+        int value = checksum(image, offset);
         int former = checksum(old, offset);
-        if (its != former) blocks.add(new LastWritten.Block(offset, its, former));
+        if (value != former) blocks.add(new LastWritten.Block(offset, value, former));
         next = written.nextHeld(offset + BLOCK_BYTES);
       }
     }

@@ -1,13 +1,13 @@
 package io.backstay.archive;
 
-import io.backstay.export.PointReader;
-import io.backstay.export.Points;
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.PointImage;
+import io.backstay.archive.export.PointReader;
+import io.backstay.archive.export.Points;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointImages;
 import io.backstay.model.Hold;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.points.PointImages;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Message.ImageChunk;
@@ -17,21 +17,12 @@ import java.time.Duration;
 import java.util.List;
 
 /** Gives the exports access to the points of an archive. */
-final class LentPoints implements Points {
+record LentPoints(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImages points)
+    implements Points {
   private static final int RANGE_BYTES = ImageChunk.RANGE_BYTES;
 
-  /** The hold has no end until the export is closed. */
+  /** The hold does not expire; it is released when the export is closed. */
   private static final Duration HELD = Duration.ofDays(36_500);
-
-  private final RoleParts parts;
-  private final VolumeStore<ArchiveVolume> store;
-  private final PointImages points;
-
-  LentPoints(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImages points) {
-    this.parts = parts;
-    this.store = store;
-    this.points = points;
-  }
 
   @Override
   public void hold(String volume, long gid, String holder) throws RefusedException, IOException {

@@ -1,11 +1,14 @@
 package io.backstay.archive;
 
+import io.backstay.archive.diffs.Diffs;
+import io.backstay.archive.diffs.LeftOutDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.retention.Locks;
 import io.backstay.chain.Diff;
-import io.backstay.history.Diffs;
-import io.backstay.history.LeftOutDiff;
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.Deletion;
-import io.backstay.images.PartialImage;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -14,11 +17,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Session;
-import io.backstay.points.PointImages;
-import io.backstay.points.RestorablePoints;
-import io.backstay.points.VolumeHistories;
-import io.backstay.retention.Locks;
 import io.backstay.server.RoleParts;
+import io.backstay.volume.Deletion;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -35,37 +35,24 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers requests about the points of an archive. */
-final class PointAnswers {
+record PointAnswers(
+    RoleParts parts,
+    VolumeStore<ArchiveVolume> store,
+    VolumeHistories histories,
+    PointImages points) {
   private static final Logger LOG = LoggerFactory.getLogger(PointAnswers.class);
 
   /** Longer than any operation takes. */
   private static final Duration HOLD_MAX = Duration.ofDays(30);
 
-  /** A run asks again each day. */
+  /** A run renews its hold daily. */
   private static final Duration HOLD_OF_RUN_MAX = Duration.ofDays(2);
 
-  /** More than people restore, verify or copy at the same time. */
+  /** More points than users would restore, verify or copy at the same time. */
   static final int HELD_POINTS_MAX = 64;
 
-  /** Most deleted points of a volume in one answer. */
+  /** Maximum number of deleted points per volume in one reply. */
   private static final int DELETED_MAX = 100;
-
-  private final RoleParts parts;
-  private final VolumeStore<ArchiveVolume> store;
-  private final VolumeHistories histories;
-  private final PointImages points;
-
-  PointAnswers(
-      RoleParts parts,
-      VolumeStore<ArchiveVolume> store,
-      VolumeHistories histories,
-      PointImages points) {
-    this.parts = parts;
-    this.store = store;
-    this.histories = histories;
-    this.points = points;
-  }
 
   Reply.Points list(Command.ListPoints list) throws RefusedException, IOException {
     ArchiveVolume volume = known(list.volume());
@@ -99,7 +86,7 @@ final class PointAnswers {
 
   /** The hold is durable when this returns (rule X10). */
   void hold(Command.TakeHold hold, Role holder) throws RefusedException, IOException {
-    // Nobody needs a point for longer without asking again, and nobody fills the disk with it.
+    // Cap the duration so that a hold cannot fill the disk. Longer holds must be renewed.
     Duration max = holder == Role.WORKER ? HOLD_OF_RUN_MAX : HOLD_MAX;
     Duration keep = hold.keep().compareTo(max) > 0 ? max : hold.keep();
     store.change(
@@ -109,7 +96,7 @@ final class PointAnswers {
           RestorablePoints restorables = points.of(before);
           restorables.require(hold.gid(), "hold a point");
           ArchiveVolume now = before.withoutHolds(one -> parts.holdClock().isOver(one.expiry()));
-          // The newest point stays in any case.
+          // The newest point is always kept.
           if (restorables.newest().orElseThrow().gid() != hold.gid()) requireFew(now, hold.gid());
           return now.hold(
               new Hold(hold.operation(), hold.gid(), parts.holdClock().now().plus(keep)));
@@ -117,7 +104,8 @@ final class PointAnswers {
   }
 
   /**
-   * Otherwise a worker that was taken over could keep all points, so that the disk fills (rule U9).
+   * Limits the number of held points, so that a compromised worker cannot fill the disk by holding
+   * them all (rule U9).
    */
   static void requireFew(ArchiveVolume volume, long gid) throws RefusedException {
     Set<Long> held =
@@ -127,16 +115,17 @@ final class PointAnswers {
             .collect(Collectors.toSet());
     if (held.size() < HELD_POINTS_MAX || held.contains(gid)) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.HELD, "too many points of the volume are in use")
+        Refusal.of(RefusalCode.HELD, "too many of the volume's points are in use")
             .attempted("hold point %d of %s".formatted(gid, volume.volume()))
-            .found("%d points are held for runs and exports, the limit".formatted(held.size()))
+            .found("runs and exports already hold the maximum of %d points".formatted(held.size()))
             .next(
-                "try again when one of the runs has ended: backstay run list --open; what a run left behind ends after 2 days"));
+                "retry after one of the runs finishes (see 'backstay run list --open');"
+                    + " leftover holds expire after 2 days"));
   }
 
   /**
-   * Retention alone locks points, and there is one hold for each replica. Otherwise a member could
-   * keep all points, so that no space is freed (rule U9).
+   * Validates the holder: only retention may lock points, and each replica gets one hold. Otherwise
+   * a group member could hold every point and prevent space from being freed (rule U9).
    */
   private static void requireUsual(ArchiveVolume volume, String holder) throws RefusedException {
     List<String> copies = volume.record().map(ProtectionRecord::copies).orElse(List.of());
@@ -146,12 +135,12 @@ final class PointAnswers {
             : !Hold.isForLock(holder);
     if (isUsual) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "nobody may hold a point for this")
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "a point may not be held for this purpose")
             .attempted("hold a point of %s for %s".formatted(volume.volume(), holder))
-            .found("the record names the archives " + copies));
+            .found("the volume record lists the archives " + copies));
   }
 
-  /** Sets whether merges keep a point. This is durable when it returns. */
+  /** Sets whether a point survives merges. The setting is durable when this returns. */
   void keep(Command.KeepSnapshot keep) throws RefusedException, IOException {
     RestorablePoints restorables = points.of(known(keep.volume()));
     restorables.require(keep.gid(), "keep a snapshot");
@@ -159,14 +148,15 @@ final class PointAnswers {
     throw new RefusedException(
         Refusal.of(RefusalCode.NEWEST_POINT, "there is no diff after this point yet")
             .attempted(
-                "change whether merges keep point %d of %s".formatted(keep.gid(), keep.volume()))
+                "change whether point %d of %s is kept during merges"
+                    .formatted(keep.gid(), keep.volume()))
             .found("it is the newest point, which a merge never removes")
-            .next("try again when the next diff has arrived"));
+            .next("retry after the next diff arrives"));
   }
 
   private static void unknown(ArchiveVolume volume, Exception why) {
     if (!(why instanceof VolumeHistories.StillOpening))
-      LOG.warn("{}: its points cannot be listed now: {}", volume.volume(), why.toString());
+      LOG.warn("{}: cannot list restore points right now: {}", volume.volume(), why.toString());
   }
 
   Optional<Point> newest(ArchiveVolume volume) {
@@ -178,9 +168,7 @@ final class PointAnswers {
     }
   }
 
-  /**
-   * Size of all images and diffs, including an incomplete image. Empty if the volume was cleared.
-   */
+  /** Size of all images and diffs, including a partial image. Empty if the volume was cleared. */
   Optional<Long> storedBytes(ArchiveVolume volume) {
     if (volume.state() == ArchiveVolume.State.CLEAR) return Optional.empty();
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
@@ -193,15 +181,15 @@ final class PointAnswers {
     }
   }
 
-  /** What can be brought back (rule U13): the volume, or its deleted points, newest first. */
+  /** Lists what can be undeleted (rule U13): the volume, or its deleted points, newest first. */
   List<Reply.Deleted> deleted(ArchiveVolume volume) {
     if (volume.isDeleted()) {
-      Deletion its = volume.deletion().orElseThrow();
+      Deletion deletion = volume.deletion().orElseThrow();
       return List.of(
           new Reply.Deleted(
               Optional.empty(),
-              its.at(),
-              its.until(),
+              deletion.at(),
+              deletion.until(),
               newest(volume).map(Point::time),
               storedBytes(volume)));
     }
@@ -220,16 +208,16 @@ final class PointAnswers {
     }
   }
 
-  private static Reply.Deleted deleted(Point point, Deletion its) {
+  private static Reply.Deleted deleted(Point point, Deletion deletion) {
     return new Reply.Deleted(
         Optional.of(point.gid()),
-        its.at(),
-        its.until(),
+        deletion.at(),
+        deletion.until(),
         Optional.of(point.time()),
         Optional.of(point.storedBytes()));
   }
 
-  /** The diffs of a logged volume, and what is missing or damaged. */
+  /** Describes a logged volume's diffs and reports missing or damaged ones. */
   Optional<Reply.ChainFacts> chain(ArchiveVolume volume) {
     boolean logged =
         volume.sessions().current().isPresent() || !volume.sessions().pending().isEmpty();
@@ -254,7 +242,6 @@ final class PointAnswers {
     }
   }
 
-  /** A gap in the diffs of the current session, and damaged diffs. */
   private Optional<String> missing(
       ArchiveVolume volume, Optional<Session> followed, Diffs diffs, OptionalLong latest)
       throws IOException {

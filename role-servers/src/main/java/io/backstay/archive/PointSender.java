@@ -1,7 +1,8 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.PointImage;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointImages;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -9,7 +10,6 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
-import io.backstay.points.PointImages;
 import io.backstay.seam.DamagedDataException;
 import io.backstay.server.Authorisation;
 import io.backstay.server.RoleParts;
@@ -23,12 +23,12 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 
 /**
- * Sends a point to the storage of its volume, which restores the volume in place (rule P12). The
- * point is held before the storage gets the answer, so before any data are destroyed there (rule
+ * Sends a point to its volume's storage server for an in-place restore (rule P12). The hold is
+ * taken before the reply is sent, and therefore before the storage server destroys any data (rule
  * P11).
  */
 record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImages points) {
-  /** The storage watches the operation. It stops it by closing the connection. */
+  /** Does nothing: the storage server tracks progress, and cancels by closing the connection. */
   private static final Transfer WATCHED_THERE =
       new Transfer() {
         @Override
@@ -45,7 +45,8 @@ record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImage
       throws RefusedException, IOException, InterruptedException {
     String attempted = "restore %s to gid %d".formatted(open.volume(), open.gid());
     Authorisation.require(channel.peer(), attempted, Role.STORAGE);
-    // With the name of the storage, so that it can release no other hold (rule U9).
+    // Include the storage server's name, so that each server can release only its own holds (rule
+    // U9).
     String holder = channel.peer().name() + "/" + open.operation();
     store.change(open.volume(), before -> held(before, channel, open, holder));
     try (PointImage image = points.open(open.volume(), open.gid())) {
@@ -58,7 +59,7 @@ record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImage
               .attempted(attempted)
               .found(e.getMessage())
               .next(
-                  "if another archive has the volume: backstay heal %1$s --archive %2$s, then repeat the restore; otherwise restore another point: backstay point list %1$s"
+                  "if another archive has the volume: backstay heal %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
                       .formatted(open.volume(), parts.config().name())));
     }
     store.update(open.volume(), before -> before.release(holder));
@@ -69,11 +70,11 @@ record PointSender(RoleParts parts, VolumeStore<ArchiveVolume> store, PointImage
       throws RefusedException, IOException {
     String storage = channel.peer().name();
     if (before.record().map(ProtectionRecord::storages).stream()
-        .noneMatch(its -> its.contains(storage)))
+        .noneMatch(each -> each.contains(storage)))
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_AUTHORISED, "this is not the storage of the volume")
+          Refusal.of(RefusalCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
               .attempted("send %s to %s".formatted(open.volume(), storage)));
-    points.of(before).require(open.gid(), "restore it in place");
+    points.of(before).require(open.gid(), "in-place restore");
     return before.hold(
         new Hold(
             holder, open.gid(), parts.holdClock().now().plus(ArchiveVolume.HELD_AFTER_PARKING)));

@@ -1,6 +1,11 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.points.KnownDamage;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.retention.Locks;
+import io.backstay.archive.retention.MergeWork;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -9,11 +14,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.points.KnownDamage;
-import io.backstay.points.PointImages;
-import io.backstay.points.VolumeHistories;
-import io.backstay.retention.Locks;
-import io.backstay.retention.MergeWork;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.volume.OperationRole.Conclusion;
@@ -26,9 +26,9 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Copies the newest point of this archive to another archive (rule R1). The point is held from the
- * ledger entry on. The hold stays for some days after the operation, so that the next replication
- * finds a common point (rule R3).
+ * Copies the newest point of this archive to another archive (rule R1). The point is held as soon
+ * as the ledger entry is written. The hold remains for several days after the operation, so that
+ * the next replication finds a common point (rule R3).
  */
 record ReplicateWork(
     RoleParts parts,
@@ -38,10 +38,7 @@ record ReplicateWork(
     MergeWork merges,
     Locks locks)
     implements Task<ArchiveVolume, Work.Replicate> {
-  /**
-   * For this time, another archive may be unreachable and its replication still continue from the
-   * shared point.
-   */
+  /** The shared point is released if the other archive stays unreachable this long. */
   private static final Duration SHARED_FOR = Duration.ofDays(7);
 
   @Override
@@ -51,14 +48,14 @@ record ReplicateWork(
     String me = parts.config().name();
     if (replicate.archive().equals(me) || !record.copies().contains(replicate.archive()))
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "that archive does not store the volume")
+          Refusal.of(RefusalCode.WRONG_STATE, "the destination archive does not store the volume")
               .attempted("replicate %s to %s".formatted(start.volume(), replicate.archive()))
-              .found("archives of the volume: " + String.join(", ", record.copies()))
-              .next("repeat the command, it adds the archive"));
+              .found("the volume's archives: " + String.join(", ", record.copies()))
+              .next("run the command again to add the archive"));
     return holding(before, start.operation());
   }
 
-  /** Holds the newest point, which is to be copied. */
+  /** Places a hold on the newest point, which is the point to copy. */
   private ArchiveVolume holding(ArchiveVolume before, String operation)
       throws RefusedException, IOException {
     Point newest =
@@ -84,7 +81,7 @@ record ReplicateWork(
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
     ArchiveVolume now = store.get(volume);
-    // The hold has expired if this archive was offline for long.
+    // The hold may have expired during a long outage of this archive.
     if (held(now, operation).isEmpty())
       now = store.change(volume, before -> holding(before, operation.operation()));
     long gid = held(now, operation).orElseThrow();
@@ -100,8 +97,8 @@ record ReplicateWork(
   }
 
   /**
-   * An archive that gets the log needs no further replication, so its hold ends. Otherwise, later
-   * points could not be merged or applied for days.
+   * An archive that receives the log needs no further replication, so the hold kept for it is
+   * released. Otherwise, later points could not be merged or applied for days.
    */
   private static ArchiveVolume ended(
       ArchiveVolume before, String operation, Work.Replicate replicate) {
@@ -119,8 +116,9 @@ record ReplicateWork(
   }
 
   /**
-   * Holds a point that the other archive has, or is about to get: the next replication begins
-   * there. The other archive keeps it anyway, because it is the newest one there (rule T2).
+   * Places a hold on the point from which the next replication will start. The other archive has
+   * this point or is about to receive it. That archive needs no hold, because an archive always
+   * keeps its newest point (rule T2).
    */
   void keepShared(String volume, String archive, long gid) throws IOException {
     store.update(volume, before -> shared(before, archive, gid));

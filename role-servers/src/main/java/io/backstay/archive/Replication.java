@@ -1,12 +1,16 @@
 package io.backstay.archive;
 
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.Diffs;
+import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.diffs.Span;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.ImageChain;
+import io.backstay.archive.points.Recipe;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.retention.MergePlan;
 import io.backstay.chain.Snap;
 import io.backstay.diff.CorruptDiffException;
-import io.backstay.history.DiffStore;
-import io.backstay.history.Diffs;
-import io.backstay.history.KeptDiff;
-import io.backstay.history.Span;
-import io.backstay.images.PointImage;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -16,10 +20,6 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult.Replicated;
 import io.backstay.model.WorkResult.Way;
-import io.backstay.points.ImageChain;
-import io.backstay.points.Recipe;
-import io.backstay.points.RestorablePoints;
-import io.backstay.retention.MergePlan;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.transfer.ImageSender;
@@ -32,6 +32,7 @@ import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Comparison;
 import io.backstay.wire.Frame;
 import io.backstay.wire.FrameCodec;
+import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.WdiffVerdict;
 import io.backstay.wire.Reply;
@@ -47,18 +48,18 @@ import java.util.function.LongPredicate;
  * R1):
  *
  * <pre>
- *   the other archive has no point                   send the oldest or the newest point as a whole
+ *   the other archive has no point                   send the oldest or the newest point in full
  *   diffs continue from the newest common point       send these diffs, merged if requested
  *   no such diffs, or they did not help              send the differences from its newest point to
- *                                                    the next one, from where diffs may continue
- *   that happens again and again                     ... to the newest point
+ *                                                    the next one, from which diffs may continue
+ *   that happens several times                     ... to the newest point
  * </pre>
  */
 final class Replication {
-  /** Each of these steps compares a point, which means that the whole volume is read. */
+  /** A detour sends a point by comparing checksums, which reads the whole volume. */
   private static final int DETOURS_MAX = 3;
 
-  /** Number of points in the first request for a point that both archives have. */
+  /** Number of points in the first page when searching for a shared point. */
   private static final int FIRST_PAGE = 16;
 
   private final ReplicateWork at;
@@ -69,11 +70,12 @@ final class Replication {
   private final Set<Long> tried = new HashSet<>();
   private Way way = Way.NOTHING;
 
-  /** Number of times that diffs were sent although the other archive got no later point by them. */
+  /** Number of times that sending diffs failed to produce a newer point at the other archive. */
   private int fruitless;
 
   /**
-   * @param isDamaged whether older points may not be readable: then only the newest one is copied
+   * @param isDamaged whether older points may be unreadable, in which case only the newest is
+   *     copied
    */
   Replication(
       ReplicateWork at, RunningOperation operation, Work.Replicate work, boolean isDamaged) {
@@ -94,7 +96,8 @@ final class Replication {
       if (before.isEmpty()) before = Optional.of(count);
       RestorablePoints mine = at.points().of(volume);
       Optional<Point> shared = newestShared(mine);
-      // A later point is enough: after a backup of its own, the other archive cannot get this one.
+      // A later point is good enough: once the other archive has made a newer backup of its own, it
+      // can no longer accept the requested point.
       if (shared.isPresent() && shared.get().gid() >= gid)
         return new Replicated(
             way,
@@ -111,7 +114,7 @@ final class Replication {
    */
   private void step(RestorablePoints mine, List<Point> theirs, Optional<Point> shared, long gid)
       throws RefusedException, IOException, InterruptedException {
-    // Hold it before anything is sent, so that the next attempt can continue after an interruption
+    // Hold the shared point before sending anything, so that an interrupted attempt can be resumed
     // (rule R3).
     if (shared.isPresent()) at.keepShared(volume, work.archive(), shared.get().gid());
     if (theirs.isEmpty()) {
@@ -128,7 +131,7 @@ final class Replication {
     send(next(mine, newest, gid).orElseThrow(() -> diverged(newest)), Way.BRIDGE);
   }
 
-  /** The oldest point after that gid, or the wanted point if intermediate points are skipped. */
+  /** The oldest point past gid {@code behind}. Skipping ahead starts at gid {@code wanted}. */
   private Optional<Point> next(RestorablePoints mine, long behind, long wanted) {
     boolean isStraight = work.newestOnly() || isDamaged || fruitless > DETOURS_MAX;
     return mine.between(Math.max(behind + 1, isStraight ? wanted : 0), Long.MAX_VALUE).stream()
@@ -137,13 +140,15 @@ final class Replication {
 
   private RefusedException diverged(long newest) {
     return new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the other archive has points that are not here")
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                "the destination archive has points that this archive lacks")
             .attempted("replicate %s to %s".formatted(volume, work.archive()))
-            .found("its newest one has gid %d".formatted(newest))
+            .found("the destination's newest point has gid %d".formatted(newest))
             .next("replicate from the archive with the newest points"));
   }
 
-  /** The newest point that both archives have. Usually, it is the newest one of the other one. */
+  /** The newest point that both archives have. This is usually the other archive's newest point. */
   private Optional<Point> newestShared(RestorablePoints mine)
       throws RefusedException, IOException, InterruptedException {
     if (mine.newest().isEmpty()) return Optional.empty();
@@ -163,7 +168,7 @@ final class Replication {
     return shared(mine, ask(new ListPoints(volume, fromGid, 0)).points()).stream().findFirst();
   }
 
-  /** Gid and time identify a point at all archives. */
+  /** Gid and time together identify a point across archives. */
   private static List<Point> shared(RestorablePoints mine, List<Point> theirs) {
     List<Point> points = mine.points();
     return theirs.stream()
@@ -178,15 +183,15 @@ final class Replication {
       case Reply.Points page -> page;
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
       case Reply other ->
-          throw new IOException("a request for points was answered with " + other.words());
+          throw new IOException("unexpected reply to a request for points: " + other.words());
     };
   }
 
   // ---- diffs
 
   /**
-   * The diffs that follow a point, at most up to another one. They end before a gap that a full
-   * backup has closed.
+   * The diffs that lead from point {@code from} towards {@code to}, but not beyond. The list stops
+   * at any gap, even if a full backup has since closed that gap.
    */
   private Diffs leading(long from, long to) throws IOException {
     Diffs furthest = Diffs.NONE;
@@ -195,7 +200,7 @@ final class Replication {
       Snap here = Snap.clean(from);
       Diffs diffs = chain.kept().chain(here, to);
       int count = 0;
-      // If any state in a span is clean, its last one is.
+      // Check only the last state of each span: if any state in a span is clean, so is the last.
       for (Span span : diffs.spans()) {
         here = Diffs.reaches(here, span);
         count += span.size();
@@ -207,7 +212,7 @@ final class Replication {
     return furthest;
   }
 
-  /** Returns whether the other archive accepted all of them. */
+  /** Returns whether the other archive accepted all the diffs. */
   private boolean send(Diffs diffs) throws RefusedException, IOException, InterruptedException {
     way = way.compareTo(Way.DIFFS) < 0 ? Way.DIFFS : way;
     Optional<DiffStore.Pin> pinned = at.histories().of(volume).pin(diffs);
@@ -242,15 +247,12 @@ final class Replication {
     }
   }
 
-  /** The points that the other archive gets. The diffs between them are merged (rule R2). */
+  /** Selects the points to send. The diffs between these points are merged (rule R2). */
   private LongPredicate stays() throws IOException {
     return work.merge() ? at.merges().stays(at.locks().noted(at.store().get(volume))) : _ -> true;
   }
 
-  /**
-   * Sends the group as one merged diff. If this returns false, the diffs have to be sent one by
-   * one.
-   */
+  /** Sends the group as one merged diff. Returns false if the diffs must be sent one by one. */
   private boolean sendFolded(WdiffTransfer transfer, List<KeptDiff> group, long done)
       throws RefusedException, IOException, InterruptedException {
     long bytes = group.stream().mapToLong(KeptDiff::fileBytes).sum();
@@ -261,20 +263,20 @@ final class Replication {
           .merging(volume)
           .merge(group, operation, (draft, sidecar) -> offer(transfer, sidecar, draft::open, upTo));
     } catch (NoSpaceException e) {
-      // No room here for the merged diff.
+      // Not enough local space for the merged diff.
       return false;
     }
   }
 
-  /** Returns false if the other archive has other points in that place, or cannot get the diff. */
+  /** Returns false if the other archive has conflicting points or cannot receive the diff. */
   private boolean offer(
       WdiffTransfer transfer, DiffSidecar sidecar, WdiffTransfer.File file, long upTo)
       throws RefusedException, IOException, InterruptedException {
     operation.checkpoint();
-    // Earlier releases merged diffs whose sidecar does not fit into a message.
+    // Earlier releases could create merged diffs whose sidecar is too large for a message.
     if (sidecar.encode().length > FrameCodec.HEAD_BYTES_MAX * 3 / 4) return false;
     WdiffVerdict verdict = transfer.offer(sidecar, file);
-    // The first damage may come from the network, so try once more.
+    // The data may have been corrupted in transit, so retry once.
     if (verdict.verdict() == WdiffVerdict.Verdict.DAMAGED) verdict = transfer.offer(sidecar, file);
     switch (verdict.verdict()) {
       case HAVE_IT -> {}
@@ -286,7 +288,7 @@ final class Replication {
               "%s is damaged: %s".formatted(sidecar.diff(true), verdict.found()));
       default ->
           throw new IOException(
-              "%s does not accept %s: %s"
+              "%s rejected %s: %s"
                   .formatted(work.archive(), sidecar.diff(true), verdict.verdict().word()));
     }
     operation.moved(upTo, sidecar.fileBytes());
@@ -306,19 +308,19 @@ final class Replication {
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
-          throw new IOException("an offer of diffs was answered with " + other.words());
+          throw new IOException("unexpected reply to an offer of diffs: " + other.words());
     }
   }
 
   // ---- images
 
-  /** Sends a point: all of it, or only the differences from the newest point there. */
+  /** Sends a point in full, or only what differs from the other archive's newest point. */
   private void send(Point point, Way by)
       throws RefusedException, IOException, InterruptedException {
     way = way.compareTo(by) < 0 ? by : way;
     String to = work.archive();
     operation.step("connecting to " + to, point.sizeBytes());
-    // A merge or the retention may have removed it since the points were compared.
+    // A merge or retention may have removed the point since the comparison.
     Recipe recipe =
         at.points()
             .of(volume)
@@ -336,12 +338,11 @@ final class Replication {
                   0,
                   point.sizeBytes(),
                   new ChangeStamp("point %d of %s".formatted(point.gid(), point.time())),
-                  Optional.of(origin),
+                  new ImageSource.Replica(
+                      origin, point, by == Way.FULL ? work.seed() : Optional.empty()),
                   by == Way.BRIDGE
                       ? Optional.of(new Comparison(Optional.of(Long.MAX_VALUE)))
-                      : Optional.empty(),
-                  Optional.of(point),
-                  by == Way.FULL ? work.seed() : Optional.empty())));
+                      : Optional.empty())));
       Message.ImageResume resume =
           switch (channel.receive().message()) {
             case Message.ImageResume answer -> answer;
@@ -350,7 +351,7 @@ final class Replication {
                 throw new IOException(
                     "%s: %s"
                         .formatted(
-                            to, refusal.message())); // try again when that operation has ended
+                            to, refusal.message())); // retry when that operation has finished
             case Message.Answer(Reply.Refused refused) ->
                 throw new RefusedException(refused.refusal());
             case Message other ->

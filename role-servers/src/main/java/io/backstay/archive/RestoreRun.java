@@ -1,7 +1,7 @@
 package io.backstay.archive;
 
-import io.backstay.images.CorruptImageException;
-import io.backstay.images.PointImage;
+import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.PointImage;
 import io.backstay.model.Point.Proof;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -24,19 +24,10 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 
 /**
- * One attempt at a restore. It continues where the target's durable data end. It writes to this
- * node directly, and to another node through its storage.
+ * One attempt at a restore. It resumes at the end of the target's durable data. A local target is
+ * written directly; a remote target is written through the storage server on its host.
  */
-final class RestoreRun {
-  private final RoleParts parts;
-  private final Targets targets;
-  private final Work.Restore work;
-
-  RestoreRun(RoleParts parts, Targets targets, Work.Restore work) {
-    this.parts = parts;
-    this.targets = targets;
-    this.work = work;
-  }
+record RestoreRun(RoleParts parts, Targets targets, Work.Restore work) {
 
   WorkResult.Restored restore(RunningOperation operation, PointImage image)
       throws RefusedException, IOException, InterruptedException {
@@ -104,7 +95,7 @@ final class RestoreRun {
                 throw new RefusedException(refused.refusal());
             case Message other ->
                 throw new IOException(
-                    receiver.server() + " answered a restore with " + other.words());
+                    receiver.server() + " replied to a restore request with " + other.words());
           };
       if (resume.committed().isPresent()) return;
       operation.step("sending", image.sizeBytes());

@@ -1,15 +1,15 @@
 package io.backstay.archive;
 
-import io.backstay.history.DiffStore;
-import io.backstay.history.KeptDiff;
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.PointImage;
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.VolumeHistories;
 import io.backstay.model.Bytes;
 import io.backstay.model.Point;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.points.PointImages;
-import io.backstay.points.VolumeHistories;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.volume.VolumeStore;
@@ -24,13 +24,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads good blocks for another archive whose own blocks are damaged (rule P19). */
+/** Reads intact blocks so that another archive can repair its damaged copies (rule P19). */
 record StoredReads(
     VolumeStore<ArchiveVolume> store, VolumeHistories histories, PointImages points) {
   private static final Bytes NONE = Bytes.of(new byte[0]);
 
   private interface Blocks {
-    /** Fills the buffer with data that match their checksums, or throws. */
+    /** Fills the buffer with checksum-verified data, or throws. */
     void read(long offset, ByteBuffer into) throws IOException;
   }
 
@@ -38,7 +38,8 @@ record StoredReads(
     ArchiveVolume volume = store.get(wanted.volume());
     if (volume.record().isEmpty())
       throw new RefusedException(
-          RefusalCode.UNKNOWN_VOLUME, "no volume %s is kept here".formatted(wanted.volume()));
+          RefusalCode.UNKNOWN_VOLUME,
+          "volume %s is not stored on this archive".formatted(wanted.volume()));
     return wanted.diff().isPresent()
         ? ofDiff(wanted, wanted.diff().get())
         : ofPoint(volume, wanted);
@@ -58,7 +59,7 @@ record StoredReads(
     }
   }
 
-  /** A later point may have the same block if the wanted point is gone here. */
+  /** If this archive no longer has the wanted point, a later point may contain the same block. */
   private StoredBlocks ofPoint(ArchiveVolume volume, ReadBlocks wanted)
       throws RefusedException, IOException {
     List<Point> there = points.of(volume).between(wanted.gid(), Long.MAX_VALUE);

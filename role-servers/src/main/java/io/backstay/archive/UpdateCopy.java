@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.SizeChange;
@@ -14,8 +14,8 @@ import io.backstay.wire.Command;
 import java.util.function.Function;
 
 /**
- * Applies a newer record to a volume. If the volume has a new size, the archive accepts images of
- * that size from now on. Existing points keep their size (rule L9).
+ * Applies a newer record to a volume. If the volume was resized, the archive now accepts images of
+ * the new size. Existing points keep their size (rule L9).
  *
  * @param result creates the result of the operation
  */

@@ -10,10 +10,10 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * One change of the catalog, as stored in the log. Each change increases the revision of the state
+ * One change to the catalog, as stored in the log. Each change increases the revision of the state
  * by one. A new field or case needs a new {@link LogFile#FORMAT_VERSION}: an older release must
  * refuse such a log, because its next snapshot would lose the unknown parts. The new version is
- * written only when the group uses it: see {@link io.backstay.wire.Protocol}.
+ * written only once the group has switched to it; see {@link io.backstay.wire.Protocol}.
  */
 @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
 @JsonSubTypes({
@@ -31,34 +31,34 @@ import java.util.List;
 })
 sealed interface CatalogChange {
 
-  /** Replaces the server with this name. It has labels since format version 4. */
+  /** Replaces the server with this name. Labels were added in format version 4. */
   record ServerWritten(ServerRecord server, long version) implements CatalogChange {}
 
   /** Since format version 4. */
   record ServerRemoved(String name) implements CatalogChange {}
 
-  /** Replaces the protection record of the volume that is named in the record. */
+  /** Replaces the protection record of the volume it names. */
   record ProtectionWritten(Signed record) implements CatalogChange {}
 
-  /** And what operators have permitted for it. */
+  /** Also removes the permissions that operators have granted for the volume. */
   record ProtectionRemoved(String volume) implements CatalogChange {}
 
   /** Also sets the last epoch of the volume. */
   record Reserved(Reservation reservation) implements CatalogChange {}
 
-  /** The reservation ended: it was released, or another run has superseded it. */
+  /** The reservation was released, or superseded by another run. */
   record Released(String volume, long epoch) implements CatalogChange {}
 
   /**
-   * A run that may destroy data has ended for good (rule K11), and with it its grant. Since format
-   * version 2.
+   * Permanently ends a run that was allowed to destroy data, and revokes its grant (rule K11).
+   * Since format version 2.
    */
   record RunEnded(String originalRunId, Instant at) implements CatalogChange {}
 
-  /** Replaces the grant of the run that is named in it (rule U3). Since format version 4. */
+  /** Replaces the grant of the run it names (rule U3). Since format version 4. */
   record GrantDeposited(Signed grant, Instant at) implements CatalogChange {}
 
-  /** Paths for the volume that the content names (rule U2); since format version 4. */
+  /** Permits paths for the volume named in the signed content (rule U2). Since format version 4. */
   record PathsPermitted(Signed permission) implements CatalogChange {}
 
   /** Replaces the schedule with this name (rule S1). Since format version 3. */
@@ -67,7 +67,7 @@ sealed interface CatalogChange {
   /** Since format version 3. */
   record ScheduleRemoved(String name) implements CatalogChange {}
 
-  /** The body of a log entry: changes that become durable together, or not at all. */
+  /** The body of a log entry: changes that become durable atomically. */
   record Batch(List<CatalogChange> changes) {
     public Batch {
       changes = List.copyOf(changes);

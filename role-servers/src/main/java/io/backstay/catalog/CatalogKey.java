@@ -7,7 +7,7 @@ import io.backstay.model.Role;
 import io.backstay.model.Signed;
 import java.util.Arrays;
 
-/** The catalog's own key, and the authority that knows those of earlier catalogs. */
+/** The catalog's signing key, and the authority for verifying earlier catalogs' signatures. */
 public record CatalogKey(Signer signer, Authority authority) implements RecordSigner {
   @Override
   public Signed sign(byte[] content) {

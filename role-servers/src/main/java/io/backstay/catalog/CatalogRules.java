@@ -23,9 +23,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides the catalog's reply to a command and the necessary changes: a pure function of state,
- * command and time (rules K1, K2, M3). A command may arrive twice if a reply was lost. The second
- * one gets the same reply and changes nothing.
+ * Computes the catalog's reply to a command and the resulting changes, as a pure function of state,
+ * command and time (rules K1, K2, M3). A command may arrive twice if a reply was lost. The
+ * duplicate gets the same reply and changes nothing.
  */
 final class CatalogRules {
   /** Maximum number of characters in the workflow id, run id and input hash of a reservation. */
@@ -34,21 +34,18 @@ final class CatalogRules {
   /** Maximum size of a server or protection record in CBOR. */
   static final int RECORD_BYTES_MAX = 16 * 1024;
 
-  /**
-   * Maximum number of volume names that ever had a reservation. Their last epochs are kept for
-   * ever.
-   */
+  /** Maximum number of volume names that can ever be reserved; each one's last epoch is kept. */
   static final int EPOCHS_MAX = 100_000;
 
   /**
-   * The reply with the whole catalog must fit into one message. Records may use this part of it, so
-   * that there is always room for reservations, and one frame for the schedules.
+   * The size limit for all records. The whole catalog must fit into one message, so this leaves
+   * space for the reservations and for one frame of schedules.
    */
   private static final int RECORDS_BYTES_MAX = LongMessages.BYTES_MAX / 4 * 3;
 
   /**
-   * Higher epochs are not adopted: volumes never get that far, and after the highest number there
-   * would be none for the next run (rule U9).
+   * Higher epochs are rejected: no volume gets that far, and adopting the maximum would leave no
+   * epoch for the next run (rule U9).
    */
   static final long ADOPTED_EPOCH_MAX = 1L << 48;
 
@@ -57,7 +54,7 @@ final class CatalogRules {
   private CatalogRules() {}
 
   /**
-   * @param changes to make durable before the reply is sent; none for a refusal
+   * @param changes must be durable before the reply is sent; empty for a refusal
    * @param next the state after the changes
    */
   record Decision(List<CatalogChange> changes, CatalogState next, Reply reply) {}
@@ -146,16 +143,15 @@ final class CatalogRules {
         state, new CatalogChange.ProtectionWritten(signed), new Reply.SignedRecord(signed));
   }
 
-  /** Whether this is the first record of a volume. */
   private static boolean isFirst(Command.WriteProtection write) {
     return write.record().version() == 1;
   }
 
   /**
-   * The first record of a volume gets the epoch of its reservation as its version, and each
-   * reservation writes one version at most. So versions never exceed the epoch, which never
-   * decreases. So the record of a cleared volume is never newer than that of a later volume with
-   * the same name (rule M3). The first version also identifies the volume for ever (rule R0).
+   * The first record of a volume gets its reservation's epoch as its version, and each reservation
+   * writes at most one version. Versions therefore never exceed the epoch. Epochs never decrease,
+   * so a cleared volume's record is never newer than the record of a later volume with the same
+   * name (rule M3). The first version also identifies the volume permanently (rule R0).
    */
   private static ProtectionRecord numbered(
       Command.WriteProtection write, Optional<Protection> stored) {
@@ -165,8 +161,8 @@ final class CatalogRules {
   }
 
   /**
-   * The record gets the epoch of a reservation of its own, as a new record does. So the servers
-   * accept it, and it still belongs to the same volume (rule R0).
+   * Like a new record, the adopted record gets its reservation's epoch as its version. The servers
+   * therefore accept the record, and it still belongs to the same volume (rule R0).
    */
   private static Decision adopt(
       CatalogState state, Command.AdoptVolume adopt, Instant now, RecordSigner signer) {
@@ -176,13 +172,14 @@ final class CatalogRules {
     if (stored != null || !state.holders(volume).isEmpty())
       return refused(
           state,
-          Refusal.of(RefusalCode.ALREADY_EXISTS, "the catalog has a volume '%s'".formatted(volume))
+          Refusal.of(
+                  RefusalCode.ALREADY_EXISTS,
+                  "the catalog already has a volume named '%s'".formatted(volume))
               .attempted("adopt " + volume)
-              .next("backstay volume show %s shows what it has".formatted(volume)));
+              .next("to see the existing volume: backstay volume show %s".formatted(volume)));
     long seen = Math.max(adopt.epoch(), adopt.record().version());
     if (seen > ADOPTED_EPOCH_MAX)
-      return badInput(
-          state, "no run can have had such a high epoch", "adopt " + volume, "epoch " + seen);
+      return badInput(state, "the epoch is implausibly high", "adopt " + volume, "epoch " + seen);
     long number = Math.max(state.lastEpoch(volume), seen) + 1;
     String run = "adopt/%s/%d".formatted(volume, number);
     var signed = signer.sign(Cbor.write(adopt.record().withVersion(number).in(state.history())));
@@ -215,7 +212,7 @@ final class CatalogRules {
     if (state.ended().containsKey(wanted.originalRunId()))
       return refused(state, EndedRuns.isOver(state, attempted(wanted), wanted.originalRunId()));
     if (wanted.operation().destroys() && EndedRuns.areFull(state, now))
-      return refused(state, full("ended runs", "wait until some are forgotten"));
+      return refused(state, full("ended runs", "wait until some of these entries expire"));
 
     List<Reservation> holders = state.holders(wanted.volume());
     Optional<Reservation> own = holders.stream().filter(held -> sameRun(held, wanted)).findFirst();
@@ -241,7 +238,7 @@ final class CatalogRules {
     changes.add(new CatalogChange.Reserved(given));
     Decision decision = changed(state, changes, new Reply.Reserved(given));
     return decision.next().sizes().total() > LongMessages.BYTES_MAX - FrameCodec.HEAD_BYTES_MAX
-        ? refused(state, full("reservations", "wait until other runs have ended"))
+        ? refused(state, full("reservations", "wait for other runs to finish"))
         : decision;
   }
 
@@ -266,7 +263,7 @@ final class CatalogRules {
           Refusal.of(RefusalCode.BAD_INPUT, "this operation does not reserve a volume")
               .attempted(attempted)
               .found("operation " + wanted.operation())
-              .next("use a hold at the archive instead"));
+              .next("use a hold on the archive instead"));
     }
     for (String text :
         Arrays.asList(wanted.workflowId(), wanted.originalRunId(), wanted.inputHash())) {
@@ -274,7 +271,8 @@ final class CatalogRules {
       return Optional.of(
           Refusal.of(
                   RefusalCode.BAD_INPUT,
-                  "workflow id, run id and input hash have 1 to %d characters".formatted(TEXT_MAX))
+                  "the workflow id, run id and input hash must each be 1 to %d characters long"
+                      .formatted(TEXT_MAX))
               .attempted(attempted)
               .found(text == null ? "none" : text.length() + " characters"));
     }
@@ -282,15 +280,15 @@ final class CatalogRules {
       return Optional.of(
           Refusal.of(RefusalCode.UNKNOWN_VOLUME, "there is no volume " + volume)
               .attempted(attempted)
-              .next("backstay volume list shows the volumes"));
+              .next("to list the volumes: backstay volume list"));
     }
     if (!state.epochs().containsKey(volume) && state.epochs().size() >= EPOCHS_MAX) {
-      return Optional.of(full("volume names", "use a name that was used before"));
+      return Optional.of(full("volume names", "reuse an earlier volume name"));
     }
     return Optional.empty();
   }
 
-  /** Whether the volume exists, as far as the operation needs that. */
+  /** Whether the catalog knows the volume. What counts as known depends on the operation. */
   private static boolean isKnown(CatalogState state, String volume, OperationKind operation) {
     return switch (operation) {
       case ADD_VOLUME -> true;
@@ -316,7 +314,7 @@ final class CatalogRules {
                         holder.originalRunId(),
                         holder.epoch(),
                         holder.since()))
-            .next("wait for it with backstay run wait " + holder.workflowId());
+            .next("to wait for that run: backstay run wait " + holder.workflowId());
     return unchanged(state, new Reply.Refused(refusal, Optional.of(holder)));
   }
 
@@ -341,7 +339,7 @@ final class CatalogRules {
       return badInput(state, INCOMPLETE, "end a run", "run id " + run);
     if (state.ended().containsKey(run)) return unchanged(state, new Reply.Done());
     return EndedRuns.areFull(state, now)
-        ? refused(state, full("ended runs", "wait until some are forgotten"))
+        ? refused(state, full("ended runs", "wait until some of these entries expire"))
         : changed(state, List.of(new CatalogChange.RunEnded(run, now)), new Reply.Done());
   }
 
@@ -359,7 +357,7 @@ final class CatalogRules {
     try {
       return new Decision(List.copyOf(changes), state.apply(changes), reply);
     } catch (MalformedFrameException e) {
-      throw new IllegalStateException("a change was made that cannot be read back", e);
+      throw new IllegalStateException("a change was written but cannot be read back", e);
     }
   }
 
@@ -374,7 +372,7 @@ final class CatalogRules {
     if (recordBytes > RECORD_BYTES_MAX) {
       return badInput(
           state,
-          "a record has at most %d bytes".formatted(RECORD_BYTES_MAX),
+          "a record must not exceed %d bytes".formatted(RECORD_BYTES_MAX),
           "write a record",
           recordBytes + " bytes");
     }
@@ -384,10 +382,10 @@ final class CatalogRules {
           state,
           full(
               "volumes",
-              "a group has at most %d volumes: clear some, or start another group"
+              "a group can have at most %d volumes; clear some volumes, or create another group"
                   .formatted(CatalogView.VOLUMES_MAX)));
     return decision.next().sizes().recordBytes() > RECORDS_BYTES_MAX
-        ? refused(state, full("records", "remove servers or volumes that are not needed any more"))
+        ? refused(state, full("records", "remove servers or volumes that are no longer needed"))
         : decision;
   }
 
@@ -405,19 +403,21 @@ final class CatalogRules {
             .map(held -> "epoch %d of %s".formatted(held.epoch(), held.workflowId()))
             .reduce((one, other) -> one + ", " + other)
             .orElse("no reservation, last epoch " + state.lastEpoch(volume));
-    return Refusal.of(RefusalCode.FENCED, "epoch %d does not hold %s".formatted(epoch, volume))
+    return Refusal.of(
+            RefusalCode.FENCED,
+            "epoch %d does not hold the reservation for %s".formatted(epoch, volume))
         .attempted(attempted)
         .found(holders)
-        .next("the run no longer has a reservation: start a new run");
+        .next("the run has lost its reservation; start a new run");
   }
 
   static Decision versionConflict(CatalogState state, String what, long stored, long expected) {
     return refused(
         state,
         Refusal.of(RefusalCode.VERSION_CONFLICT, what + " was changed meanwhile")
-            .attempted("write %s over version %d".formatted(what, expected))
+            .attempted("update %s from version %d".formatted(what, expected))
             .found(stored == 0 ? "it does not exist" : "version " + stored)
-            .next("read the catalog and decide again"));
+            .next("check the current state of the catalog, then retry if needed"));
   }
 
   private static Optional<Refusal> badName(String attempted, String volume) {

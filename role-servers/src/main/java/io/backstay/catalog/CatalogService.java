@@ -28,15 +28,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The catalog of a group, on one node (rule K1): servers, protection records, reservations. They
- * change only by compare-and-set. Each reply is sent only when its state is durable.
+ * The catalog of a group, on one host (rule K1): servers, protection records, reservations. All of
+ * these change only by compare-and-set. Each reply is sent only when the state that it reflects is
+ * durable.
  *
  * <p>The steps of a command: {@link #answer} checks the permission of the peer, {@code
- * CatalogRules} decides on the basis of the newest state, and {@code CatalogStore} makes the
+ * CatalogRules} evaluates the command against the latest state, and {@code CatalogStore} makes the
  * changes durable and replies.
  */
 public final class CatalogService implements RoleService {
-  /** When the log has this size, a snapshot replaces it. */
+  /** The log is replaced with a snapshot at this size. */
   private static final long LOG_BYTES_MAX = 1024 * 1024;
 
   private static final Logger LOG = LoggerFactory.getLogger(CatalogService.class);
@@ -106,8 +107,8 @@ public final class CatalogService implements RoleService {
                 () ->
                     FormerCatalog.find(directory, signer, time)
                         .orElseGet(() -> CatalogState.empty(group, History.first(time.random())))));
-    // The new snapshot contains all of this copy. If the snapshot were lost later, this copy would
-    // be too old.
+    // The new snapshot contains everything in the copy. Delete the copy, so that stale data is not
+    // used if the snapshot is ever lost.
     if (directory.has(CatalogCopy.FILE)) {
       directory.delete(CatalogCopy.FILE);
       directory.sync();
@@ -115,9 +116,9 @@ public final class CatalogService implements RoleService {
   }
 
   /**
-   * Whether the directory has a catalog, or a copy from which one can begin. Changes nothing.
+   * Whether the directory has a catalog, or a copy to start a catalog from. Changes nothing.
    *
-   * @throws IOException with the name of the missing or damaged file
+   * @throws IOException naming the missing or damaged file
    */
   public static boolean isIn(Directory directory, String group) throws IOException {
     return CatalogStore.read(directory, group).isPresent()
@@ -125,10 +126,10 @@ public final class CatalogService implements RoleService {
   }
 
   /**
-   * Reads the files in the directory as a copy from which a catalog can begin. Empty if there are
-   * none. Changes nothing.
+   * Reads the directory's files into a copy that can start a catalog. Empty if there are no files.
+   * Changes nothing.
    *
-   * @throws IOException with the name of the missing or damaged file
+   * @throws IOException naming the missing or damaged file
    */
   public static Optional<CatalogCopy> copyOf(Directory directory, String group, Instant now)
       throws IOException {
@@ -138,7 +139,7 @@ public final class CatalogService implements RoleService {
   /**
    * The state of the catalog files in the directory. Empty if there are none. Changes nothing.
    *
-   * @throws IOException with the name of the missing or damaged file
+   * @throws IOException naming the missing or damaged file
    */
   public static Optional<CatalogMark> markIn(Directory directory, String group) throws IOException {
     return CatalogStore.read(directory, group).map(CatalogState::mark);
@@ -174,22 +175,22 @@ public final class CatalogService implements RoleService {
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
-              "a catalog does not know " + command.getClass().getSimpleName());
+              "a catalog does not support " + command.getClass().getSimpleName());
     };
   }
 
-  /** A later state than ours stops all changes, so it takes more than a word (rule U9). */
+  /** Reporting a state newer than ours blocks all changes, so it requires proof (rule U9). */
   private void hear(Peer peer, Command.ReadCatalog read) throws RefusedException {
     if (read.known().isEmpty()) return;
     CatalogMark known = read.known().get();
     boolean isTrue =
         store().state().mark().continues(known)
-            || read.proof().filter(its -> signer.hasSigned(Cbor.write(known), its)).isPresent();
+            || read.proof().filter(proof -> signer.hasSigned(Cbor.write(known), proof)).isPresent();
     if (isTrue) later.heard(peer, known);
-    else LOG.warn("{} claims to know {}, without proof", peer.name(), known);
+    else LOG.warn("{} claims to have seen {}, but has no proof", peer.name(), known);
   }
 
-  /** Leaves out the volumes if the asking server already has the same ones. */
+  /** Omits the volumes if the requesting server's copy of them is up to date. */
   private Reply missingPart(Command.ReadCatalog read, Reply.CatalogRecords records) {
     Proof proof = proof(records);
     Reply.CatalogRecords proven = records.provenBy(proof.signed());
@@ -198,7 +199,7 @@ public final class CatalogService implements RoleService {
         : proven;
   }
 
-  /** Many ask for the same state. */
+  /** Cached, because many servers request the same state. */
   private Proof proof(Reply.CatalogRecords records) {
     CatalogMark mark = records.mark();
     Optional<Proof> known = newestProof;
@@ -212,17 +213,17 @@ public final class CatalogService implements RoleService {
 
   private CatalogStore store() throws RefusedException {
     return store.orElseThrow(
-        () -> new RefusedException(RefusalCode.STARTING, "the catalog is not started"));
+        () -> new RefusedException(RefusalCode.STARTING, "the catalog has not started yet"));
   }
 
   private void requireGroup(Peer peer) throws RefusedException {
     if (peer.group().equals(group)) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_GROUP, "this is the catalog of group " + group)
-            .found("a certificate of group " + peer.group()));
+        Refusal.of(RefusalCode.WRONG_GROUP, "this catalog belongs to group " + group)
+            .found("a certificate from group " + peer.group()));
   }
 
-  /** Nothing to do: the state of each reply is already durable. */
+  /** Nothing to do: a change is durable before its reply is sent. */
   @Override
   public void stop() {
     Optional<CatalogStore> closing = store;

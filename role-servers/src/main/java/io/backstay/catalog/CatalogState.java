@@ -29,16 +29,16 @@ import java.util.stream.Stream;
 /**
  * The whole content of the catalog at one revision. Immutable.
  *
- * @param revision number of changes in this history and its parents
+ * @param revision number of changes in this history and its ancestors
  * @param history current history of the group (rule J1)
  * @param protections by volume
- * @param reservations of all volumes, in the order of their issue
- * @param epochs the last issued epoch, by volume; stays when the volume's record is removed, so
- *     that a command of an old reservation never looks current (rule K2)
- * @param loss the lost changes, if the catalog began with a copy
+ * @param reservations of all volumes, in the order they were issued
+ * @param epochs the last issued epoch, by volume; kept when the volume's record is removed, so that
+ *     a command from an old reservation never looks current (rule K2)
+ * @param loss the lost changes, if the catalog was started from a copy
  * @param ended end times of runs that could destroy data, by original run id (rule K11)
- * @param paths that operators have permitted, by volume (rule U2)
- * @param grants of runs that are open, by original run id (rule U3)
+ * @param paths the paths that operators have permitted, by volume (rule U2)
+ * @param grants the grants of open runs, by original run id (rule U3)
  * @param schedules by name (rule S1)
  */
 record CatalogState(
@@ -56,39 +56,34 @@ record CatalogState(
     SortedMap<String, ScheduleRecord> schedules,
     Sizes sizes) {
   /**
-   * The changes after the copy with which a catalog began. They are lost.
+   * Describes the changes that were lost because the catalog was started from an older copy.
    *
-   * @param epochs number of epochs that are never issued again
-   * @param found time when the catalog began; earlier permissions to destroy data are not valid any
-   *     more
+   * @param epochs number of epochs that are never reissued
+   * @param found when the catalog was started; earlier permissions to destroy data are no longer
+   *     valid
    */
   record Loss(long epochs, Instant found) {
     static final Loss NONE = new Loss(0, Instant.EPOCH);
   }
 
   /**
-   * After this time, an ended run is forgotten. By then, no server accepts its destructive steps:
-   * its grant has expired, and it has no reservation. Twice the lifetime of a grant, because clocks
-   * may differ.
+   * How long an ended run is remembered. By then, the run has no valid grant or reservation, so no
+   * server accepts its destructive steps. Set to twice the grant lifetime to allow for clock skew.
    */
   static final Duration ENDED_KEPT = Grant.VALID_FOR.multipliedBy(2);
 
-  /**
-   * At least this number is remembered, even if they look old: a clock that was ahead may be set
-   * back.
-   */
+  /** At least this many ended runs are kept regardless of age, in case the clock is ahead. */
   static final int ENDED_KEPT_MIN = 1000;
 
   /**
    * An upper bound for the size of the catalog in a message. It is updated with each change, so
-   * that a full catalog is noticed without encoding it.
+   * that a full catalog can be detected without being encoded.
    *
-   * @param recordBytes of servers and protections
+   * @param recordBytes size of the server and protection records
    */
   record Sizes(long recordBytes, long reservationBytes) {
     private static final Sizes NONE = new Sizes(0, 0);
 
-    /** Size of a reply without its records. */
     private static final int REPLY_BYTES = 512;
 
     /** Size of a server's name and version in the map of versions. */
@@ -126,12 +121,12 @@ record CatalogState(
   }
 
   /**
-   * @param version increases by one with each write of this name, beginning with 1
+   * @param version starts at 1 and increases by one each time this server's record is written
    */
   record Server(ServerRecord record, long version) {}
 
   /**
-   * @param signed the signed bytes, which servers get unchanged
+   * @param signed the signed bytes, which are passed to servers unchanged
    */
   record Protection(ProtectionRecord record, Signed signed) {
     static Protection of(Signed signed) throws MalformedFrameException {
@@ -140,7 +135,7 @@ record CatalogState(
   }
 
   /**
-   * @param signed signed by the operator; the user of the grant checks this
+   * @param signed signed by the operator; the server that uses the grant verifies the signature
    */
   record Granted(Grant grant, Signed signed) {
     static Granted of(Signed signed) throws MalformedFrameException {
@@ -148,7 +143,7 @@ record CatalogState(
     }
   }
 
-  /** The state in CBOR: the body of a snapshot's entry. The revision is in the entry's header. */
+  /** The body of a snapshot's entry: the state in CBOR. The entry's header holds the revision. */
   record Snapshot(
       History history,
       String group,
@@ -182,7 +177,6 @@ record CatalogState(
     schedules = Collections.unmodifiableSortedMap(new TreeMap<>(schedules));
   }
 
-  /** The state of a new group. */
   static CatalogState empty(String group, History history) {
     return new CatalogState(
         0,
@@ -214,13 +208,12 @@ record CatalogState(
     return reservations.stream().filter(held -> held.volume().equals(volume)).toList();
   }
 
-  /** Whether the current reservation of the volume has this epoch. */
   boolean holds(String volume, long epoch) {
     return holders(volume).stream().anyMatch(held -> held.epoch() == epoch);
   }
 
   /**
-   * @throws MalformedFrameException if the change has an unreadable record
+   * @throws MalformedFrameException if the change contains an unreadable record
    */
   CatalogState apply(CatalogChange change) throws MalformedFrameException {
     SortedMap<String, Server> newServers = new TreeMap<>(servers);
@@ -335,7 +328,6 @@ record CatalogState(
         .forEach(ended::remove);
   }
 
-  /** Whether a run that ended at this time can be forgotten. */
   static boolean isForgotten(Instant ended, Instant now) {
     return ended.plus(ENDED_KEPT).isBefore(now);
   }

@@ -18,25 +18,22 @@ import org.slf4j.LoggerFactory;
 /**
  * The state of the catalog, and the log that makes it durable.
  *
- * <p><b>One rule.</b> A reply is sent only when all changes are durable on which it is based, also
- * for a read. So no server ever acts on a state that a crash could undo. This is enough for rule
- * K2: no epoch is issued twice.
+ * <p><b>One rule.</b> A reply, even to a read, is sent only when all changes that it depends on are
+ * durable, so no server ever acts on a state that a crash could undo. This is enough for rule K2:
+ * no epoch is issued twice.
  *
- * <p><b>Group commit.</b> A thread decides on the basis of the newest state under {@code
+ * <p><b>Group commit.</b> A thread evaluates its command against the latest state under {@code
  * stateLock}, adds its changes to {@code pending}, and then waits for {@code logLock}. The first
- * thread that gets it writes all pending changes as one entry. The others then find that their
- * revision is already durable. An entry is atomic, so an interrupted write never leaves a part of a
- * batch.
+ * thread to acquire that lock writes all pending changes as one entry. The others then find that
+ * their revision is already durable. An entry is atomic, so an interrupted write never leaves a
+ * part of a batch.
  *
  * <p><b>Failure.</b> If the write of a change fails, the caller gets an error, but the change stays
- * in the state. It may be on the disk or not, so callers must expect both anyway. The log is
- * discarded, and the next command writes the whole state to a new one.
+ * in the state. The change may or may not be on disk, so callers must expect both outcomes anyway.
+ * The log is discarded, and the next command writes the whole state as a new generation.
  */
 final class CatalogStore {
-  /**
-   * With this number of pending changes, they are written before the next decision. So an entry has
-   * at most 4 MiB.
-   */
+  /** Writing starts once this many changes are pending, which limits an entry to 4 MiB. */
   static final int PENDING_MAX = 256;
 
   private static final Logger LOG = LoggerFactory.getLogger(CatalogStore.class);
@@ -54,7 +51,7 @@ final class CatalogStore {
   /** Guarded by logLock: all changes up to this revision are durable. */
   private long durable;
 
-  /** Guarded by logLock: another process may own the directory now. */
+  /** Guarded by logLock. Once this is true, another process may own the directory. */
   private boolean closed;
 
   private CatalogStore(RecordLog log, CatalogState state) {
@@ -62,7 +59,6 @@ final class CatalogStore {
     this.state = state;
   }
 
-  /** The first state of a catalog without files. */
   interface Beginning {
     CatalogState make() throws IOException;
   }
@@ -70,8 +66,8 @@ final class CatalogStore {
   /**
    * Reads the durable state and writes it as the next generation.
    *
-   * @param beginning for an empty directory
-   * @throws DamagedLogException if the damage of the files cannot come from a crash
+   * @param beginning supplies the state if the directory is empty
+   * @throws DamagedLogException if the files have damage that a crash cannot explain
    * @throws IOException if the files belong to another group, or cannot be read or written
    */
   static CatalogStore open(Directory directory, String group, long logBytesMax, Beginning beginning)
@@ -96,7 +92,7 @@ final class CatalogStore {
   /**
    * Reads the durable state. Empty if there is no catalog yet. Changes nothing.
    *
-   * @throws IOException as {@link #open(Directory, String, long, Beginning)}
+   * @throws IOException in the same cases as {@link #open(Directory, String, long, Beginning)}
    */
   static Optional<CatalogState> read(Directory directory, String group) throws IOException {
     return read(directory, group, new RecordLog(directory, Long.MAX_VALUE));
@@ -109,7 +105,7 @@ final class CatalogStore {
     CatalogState state = replay(directory, recovered.snapshot().get(), recovered.entries());
     if (state.group().equals(group)) return Optional.of(state);
     throw new IOException(
-        "the catalog in %s is of group %s, this server is configured for group %s: start it with the configuration or the directory of its own group"
+        "the catalog in %s belongs to group %s, but this server is configured for group %s; use a configuration and a directory from the same group"
             .formatted(directory.description(), state.group(), group));
   }
 
@@ -130,18 +126,18 @@ final class CatalogStore {
       return state;
     } catch (MalformedFrameException e) {
       throw new DamagedLogException(
-          "the catalog in %s has a record that cannot be read (%s)"
+          "the catalog in %s contains an unreadable record (%s)"
               .formatted(directory.description(), e.getMessage()),
           e);
     }
   }
 
   /**
-   * Decides on the basis of the newest state, and replies when all changes in the reply are
-   * durable.
+   * Makes the decision on the latest state, and replies once all changes that the reply reflects
+   * are durable.
    *
-   * @throws IOException if the changes could not be made durable; nevertheless, they may be durable
-   *     now or later
+   * @throws IOException if the changes could not be made durable; they may nevertheless be on disk,
+   *     or be written later
    */
   Reply answer(Function<CatalogState, Decision> decide) throws IOException {
     Decision decision = take(decide);
@@ -155,8 +151,7 @@ final class CatalogStore {
       try (var _ = stateLock.hold()) {
         if (pending.size() < PENDING_MAX) {
           Decision decision = decide.apply(state);
-          // Must be checked before the change is in the state, because later reads wait until it is
-          // durable.
+          // Check for space first: once a change is in the state, reads wait until it is durable.
           if (!decision.changes().isEmpty()) log.requireRoom();
           pending.addAll(decision.changes());
           state = decision.next();
@@ -171,7 +166,8 @@ final class CatalogStore {
   private void makeDurable(long revision) throws IOException {
     try (var _ = logLock.hold()) {
       if (durable >= revision) return;
-      if (closed) throw new IOException("the catalog is stopping: nothing more is written");
+      if (closed)
+        throw new IOException("the catalog is shutting down and no longer accepts writes");
       durable = writePending();
     }
   }
@@ -205,12 +201,11 @@ final class CatalogStore {
     return state;
   }
 
-  /** Size of the log in bytes. */
   long logBytes() {
     return log.sizeBytes();
   }
 
-  /** Closes the log. All replies are already durable. */
+  /** Closes the log. Every change that was acknowledged is already durable. */
   void close() {
     try (var _ = logLock.hold()) {
       closed = true;

@@ -3,8 +3,8 @@ package io.backstay.catalog;
 import java.io.IOException;
 
 /**
- * The damage of the catalog's files cannot come from an interrupted write. The catalog does not
- * start and changes nothing.
+ * Thrown when the catalog's files have damage that an interrupted write cannot explain. The catalog
+ * does not start and changes nothing.
  */
 final class DamagedLogException extends IOException {
   private static final long serialVersionUID = 1L;

@@ -11,34 +11,32 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides which runs may destroy data (rule K11). Such a run ends for good together with its
- * reservation, and the catalog remembers this. Otherwise, if an older copy of Temporal's database
- * were restored, it would continue the run, which would reserve the volume again.
+ * Decides which runs may destroy data (rule K11). Such a run ends permanently when its reservation
+ * ends, and the catalog remembers this. Otherwise, restoring an older copy of Temporal's database
+ * would resume the run, and the run would reserve the volume again.
  */
 final class EndedRuns {
-  /** Maximum number of remembered runs: one every 17 seconds for two days. */
+  /** Maximum number of remembered runs: enough for one run every 17 seconds for two days. */
   static final int MAX = 10_000;
 
-  /**
-   * A server with a wrong clock must not remove points whose locks end at a given time (rule T3).
-   */
+  /** Maximum clock skew, so that a wrong clock cannot remove locked points (rule T3). */
   private static final Duration CLOCKS_APART_MAX = Duration.ofMinutes(5);
 
   private EndedRuns() {}
 
   static boolean areFull(CatalogState state, Instant now) {
-    // Old ones do not count, because the next ended run removes them.
+    // Expired entries do not count, because they are removed when the next run ends.
     return state.ended().size() >= MAX
         && state.ended().values().stream().filter(at -> !CatalogState.isForgotten(at, now)).count()
             >= MAX;
   }
 
-  /** A cancelled operation is remembered like an ended run, under this name (rule G6). */
+  /** The key under which a cancelled operation is recorded as an ended run (rule G6). */
   static String key(String operation, String runId) {
     return operation + "@" + runId;
   }
 
-  /** Ends a reservation, and also its run if that may destroy data. */
+  /** Ends a reservation, and also its run if the run may destroy data. */
   static List<CatalogChange> end(Reservation held, Instant now) {
     var released = new CatalogChange.Released(held.volume(), held.epoch());
     return held.operation().destroys()
@@ -46,7 +44,7 @@ final class EndedRuns {
         : List.of(released);
   }
 
-  /** The reason why the run may not destroy data now. Empty if it may. */
+  /** Why the run is not allowed to destroy data now; empty if it is allowed. */
   static Optional<Refusal> refusal(CatalogState state, Command.MayDestroy asked, Instant now) {
     String attempted = "%s of %s".formatted(asked.operation().word(), asked.volume());
     if (asked.clock() != null
@@ -74,10 +72,10 @@ final class EndedRuns {
   private static Refusal clockDoubt(String attempted, Instant clock, Instant now) {
     return Refusal.of(
             RefusalCode.CLOCK_DOUBT,
-            "no points are removed while the clocks of the servers differ too much")
+            "points cannot be removed while the servers' clocks are too far apart")
         .attempted(attempted)
-        .found("%s at the server, %s at the catalog".formatted(clock, now))
-        .next("correct the wrong clock, then repeat the command");
+        .found("%s on the server, %s on the catalog".formatted(clock, now))
+        .next("fix the incorrect clock, then retry the command");
   }
 
   private static Refusal isHeld(String attempted, Reservation holder) {
@@ -87,23 +85,25 @@ final class EndedRuns {
         .attempted(attempted)
         .found("held by %s since %s".formatted(holder.workflowId(), holder.since()))
         .next(
-            "wait for it with 'backstay run wait %s', or cancel it".formatted(holder.workflowId()));
+            "wait for that run with 'backstay run wait %s', or cancel it"
+                .formatted(holder.workflowId()));
   }
 
   /** The lost changes may have included the cancellation of the run. */
   private static Refusal isForgotten(CatalogState state, String attempted) {
     return Refusal.of(
             RefusalCode.SUPERSEDED,
-            "an older copy of the catalog was restored after this permission was given")
+            "the catalog was rolled back to an older copy after this permission was granted")
         .attempted(attempted)
-        .found("an older copy since " + state.loss().found())
-        .next("repeat the command if you still want this");
+        .found("the older copy has been in use since " + state.loss().found())
+        .next("run the command again if you still want to proceed");
   }
 
   static Refusal isOver(CatalogState state, String attempted, String run) {
-    return Refusal.of(RefusalCode.SUPERSEDED, "this run has ended and may not change anything")
+    return Refusal.of(
+            RefusalCode.SUPERSEDED, "this run has finished and can no longer make changes")
         .attempted(attempted)
         .found("run %s ended at %s".formatted(run, state.ended().get(run)))
-        .next("start a new run if you still want this");
+        .next("start a new run if you still want to proceed");
   }
 }

@@ -17,14 +17,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A catalog that has lost its files begins with the copy of another server (rule P9). {@code
- * backstay up --replace} puts it into the directory. The group gets a new history (rule J1): the
- * original catalog may still run somewhere, for example if this is a rehearsal.
+ * Uses another server's copy to start a catalog that has lost its files (rule P9). {@code backstay
+ * up --replace} places the copy in the directory. The group gets a new history (rule J1), because
+ * the original catalog may still be running somewhere, for example during a rehearsal.
  */
 final class FormerCatalog {
   /**
-   * The numbers of the new history begin above all that its parent can have issued after the copy,
-   * because each issue was one change. So gids and epochs are unique in a line of histories.
+   * The gap between a parent history's numbers and those of a new history. Issuing a number takes
+   * one catalog change, so the parent cannot have issued this many since the copy was made. Gids
+   * and epochs are therefore unique along a line of histories.
    */
   private static final long ABOVE_PARENT = 1L << 32;
 
@@ -53,8 +54,8 @@ final class FormerCatalog {
     }
     long above = records.mark().revision() + ABOVE_PARENT;
     LOG.warn(
-        "the catalog has lost its files. It begins history {} with a copy of {} ({}), which has {}"
-            + " volumes. Later changes are missing",
+        "the catalog has lost its files. Starting history {} from a copy dated {} ({}), which"
+            + " contains {} volumes. Later changes are missing",
         history.id(),
         copy.get().confirmed(),
         records.mark(),

@@ -13,15 +13,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What operators have permitted: to runs that are open (rule U3), until they are over, and paths
- * (rule U2): for volumes until these are cleared, for dqlite clusters until their recovery is over.
- * The servers check the signatures.
+ * Manages the permissions that operators have granted. A grant for a run (rule U3) lasts until the
+ * run is over. Permitted paths (rule U2) last until the volume is cleared or, for a dqlite cluster,
+ * until its recovery is over. The servers verify the signatures.
  */
 final class GrantRules {
-  /** Maximum number of runs with a grant at the same time. */
+
   static final int MAX = 1000;
 
-  /** Most times that the paths of one volume are permitted. */
   static final int PATHS_MAX = 20;
 
   private GrantRules() {}
@@ -31,7 +30,7 @@ final class GrantRules {
     try {
       grant = CatalogState.Granted.of(deposit.grant()).grant();
     } catch (MalformedFrameException e) {
-      return CatalogRules.badInput(state, "this is no grant", "permit a run", e.getMessage());
+      return CatalogRules.badInput(state, "invalid grant", "permit a run", e.getMessage());
     }
     if (state.ended().containsKey(grant.run()))
       return CatalogRules.refused(
@@ -42,7 +41,8 @@ final class GrantRules {
             .filter(one -> one.expiry().isAfter(now) && !one.run().equals(grant.run()))
             .count();
     return others >= MAX
-        ? CatalogRules.refused(state, CatalogRules.full("grants", "wait until some runs are over"))
+        ? CatalogRules.refused(
+            state, CatalogRules.full("grants", "wait until some runs have finished"))
         : CatalogRules.changed(
             state,
             List.of(new CatalogChange.GrantDeposited(deposit.grant(), now)),
@@ -55,7 +55,7 @@ final class GrantRules {
       wanted = Authority.unverifiedPaths(permit.permission());
     } catch (MalformedFrameException e) {
       return CatalogRules.badInput(
-          state, "this is no permission for paths", "permit a path", e.getMessage());
+          state, "invalid path permission", "permit a path", e.getMessage());
     }
     List<Signed> known = state.paths().getOrDefault(wanted.volume(), List.of());
     boolean isKnown =
@@ -66,7 +66,8 @@ final class GrantRules {
             state,
             CatalogRules.full(
                 "paths of " + wanted.volume(),
-                "use a path that it had before; 'backstay restore' needs no such place"))
+                "use a path that the volume has used before; 'backstay restore' does not"
+                    + " count against this limit"))
         : CatalogRules.recordsChanged(
             state, new CatalogChange.PathsPermitted(permit.permission()), new Reply.Done());
   }

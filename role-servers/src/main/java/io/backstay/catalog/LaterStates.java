@@ -11,9 +11,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Notices if the catalog's files were replaced by an older copy: then a server knows a later state
- * of the same history. The catalog would issue the same epochs and versions again, so it changes
- * nothing until a person decides (rule J5). Servers in other histories say nothing about this one.
+ * Detects that the catalog's files were rolled back to an older copy. The symptom is a server that
+ * reports a state of this history that is newer than the catalog's. To avoid reissuing epochs and
+ * versions, the catalog then makes no changes until an operator decides what to do (rule J5).
+ * Servers in other histories are ignored.
  */
 final class LaterStates {
   /** The state of each server's copy. Servers report it every few seconds. */
@@ -22,7 +23,7 @@ final class LaterStates {
   void heard(Peer peer, CatalogMark mark) {
     switch (peer.role()) {
       case STORAGE, PROXY, ARCHIVE -> known.put(peer.name(), mark);
-      // Operators do not connect regularly, so an old report of one could stay for ever.
+      // Ignored: an operator may never reconnect, so a stale report could remain forever.
       case CATALOG, WORKER, OPERATOR, CLIENT -> {}
     }
   }
@@ -30,16 +31,19 @@ final class LaterStates {
   void requireNone(CatalogState state) throws RefusedException {
     CatalogMark own = state.mark();
     for (Map.Entry<String, CatalogMark> server : known.entrySet()) {
-      CatalogMark its = server.getValue();
+      CatalogMark mark = server.getValue();
       boolean isLater =
-          its.history().id().equals(own.history().id()) && its.revision() > own.revision();
+          mark.history().id().equals(own.history().id()) && mark.revision() > own.revision();
       if (isLater)
         throw new RefusedException(
             Refusal.of(RefusalCode.OTHER_HISTORY, "the catalog was replaced by an older copy")
-                .attempted("change something in the catalog")
-                .found("it is at %s, but %s knows %s".formatted(own, server.getKey(), its))
+                .attempted("modify the catalog")
+                .found(
+                    "the catalog is at %s, but %s has already seen %s"
+                        .formatted(own, server.getKey(), mark))
                 .next(
-                    "mount the right disk of the catalog, or let it begin with the newest copy: backstay up --replace "
+                    "mount the correct catalog disk, or start the catalog from the newest"
+                        + " copy: backstay up --replace "
                         + name(state)));
     }
   }

@@ -22,15 +22,14 @@ import java.util.zip.CRC32C;
  *  off  size  entries; the first one is at 24
  *    0     4  magic "BKCE"
  *    4     4  body bytes n, 1 .. 33554432
- *    8     8  revision of the state before the first change of this entry; in a snapshot of the
- *             state itself
+ *    8     8  revision of the state before the first change of this entry; in a snapshot, the state's own revision
  *   16     4  CRC32C of bytes 0 .. 15 and the body
  *   20     n  body, CBOR: a {@link CatalogChange.Batch}, in a snapshot a
  *             {@link CatalogState.Snapshot}
  * </pre>
  *
- * <p>An entry is appended only after the previous one was synced. So a crash can damage only the
- * last entry. Invalid bytes at the end are such a torn tail and are ignored. If there is a valid
+ * <p>An entry is appended only after the previous one was synced, so a crash can damage only the
+ * last entry. Invalid bytes at the end are treated as a torn tail and ignored. If there is a valid
  * entry after them, the file is damaged and is refused.
  */
 final class LogFile {
@@ -40,14 +39,12 @@ final class LogFile {
   static final int BODY_BYTES_MAX = 32 * 1024 * 1024;
   private static final int ENTRY_MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'E' << 24;
 
-  /** The kinds of files. */
   enum Kind {
     LOG("log", 0x474c5441_43534b42L),
     SNAPSHOT("snapshot", 0x4e535441_43534b42L),
-    /** A second copy of the snapshot. */
+
     SECOND_SNAPSHOT("second-snapshot", 0x4e535441_43534b42L);
 
-    /** Both copies of a snapshot. */
     static final List<Kind> SNAPSHOTS = List.of(SNAPSHOT, SECOND_SNAPSHOT);
 
     private final String word;
@@ -58,12 +55,11 @@ final class LogFile {
       this.magic = magic;
     }
 
-    /** With ten digits, so that names sort by generation. */
+    /** Pads the generation to ten digits, so that names sort by generation. */
     String fileName(long generation) {
       return "%s-%010d".formatted(word, generation);
     }
 
-    /** The generation in the name of a file of this kind. */
     Optional<Long> generation(String fileName) {
       String digits = fileName.startsWith(word + "-") ? fileName.substring(word.length() + 1) : "";
       return digits.matches("[0-9]{10}") ? Optional.of(Long.parseLong(digits)) : Optional.empty();
@@ -90,7 +86,7 @@ final class LogFile {
     int bodyBytes = entry.body.length;
     if (bodyBytes < 1 || bodyBytes > BODY_BYTES_MAX) {
       throw new IllegalArgumentException(
-          "an entry of %d bytes at revision %d, allowed are 1 to %d"
+          "an entry of %d bytes at revision %d; expected 1 to %d bytes"
               .formatted(bodyBytes, entry.revision, BODY_BYTES_MAX));
     }
     ByteBuffer out =
@@ -99,7 +95,6 @@ final class LogFile {
     return out.putInt(16, entryChecksum(out.array(), 0, bodyBytes)).flip();
   }
 
-  /** The complete file of a snapshot. */
   static byte[] snapshot(long generation, Entry state) {
     ByteBuffer entry = entry(state);
     return ByteBuffer.allocate(HEADER_BYTES + entry.remaining())
@@ -111,7 +106,7 @@ final class LogFile {
   /**
    * Checks a file and reads its entries.
    *
-   * @param where name and place of the file, for messages
+   * @param where name and location of the file, for messages
    */
   static Contents read(String where, Kind kind, long generation, byte[] file) throws IOException {
     checkHeader(where, kind, generation, file);
@@ -129,7 +124,6 @@ final class LogFile {
     return new Contents(List.copyOf(entries), file.length - offset);
   }
 
-  /** Whether the bytes contain a valid entry at any position. */
   static boolean hasEntry(byte[] file) {
     return nextEntry(file, 0).isPresent();
   }
@@ -139,7 +133,8 @@ final class LogFile {
     ByteBuffer in = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
     if (file.length < HEADER_BYTES) {
       throw new DamagedLogException(
-          "%s has %d bytes, its header alone has %d".formatted(where, file.length, HEADER_BYTES));
+          "%s has %d bytes, but its header alone needs %d"
+              .formatted(where, file.length, HEADER_BYTES));
     }
     if (in.getLong(0) != kind.magic || in.getInt(20) != checksum(in.slice(0, HEADER_BYTES - 4))) {
       throw new DamagedLogException(
@@ -147,12 +142,12 @@ final class LogFile {
     }
     if (in.getInt(8) < 1 || in.getInt(8) > FORMAT_VERSION) {
       throw new IOException(
-          "%s has format version %d, this release reads 1 to %d: start the release that wrote it"
+          "%s has format version %d, but this release reads only versions 1 to %d; use the release that wrote the file"
               .formatted(where, in.getInt(8), FORMAT_VERSION));
     }
     if (in.getLong(12) != generation) {
       throw new DamagedLogException(
-          "%s says that it is generation %d: it was renamed or copied"
+          "the header of %s says generation %d; the file was renamed or copied"
               .formatted(where, in.getLong(12)));
     }
   }
@@ -161,7 +156,7 @@ final class LogFile {
     Optional<Integer> next = nextEntry(file, offset + 1);
     if (next.isEmpty()) return;
     throw new DamagedLogException(
-        "%s is damaged at byte %d: no valid entry there, but one after it at byte %d, so this is not the end of an interrupted write"
+        "%s is damaged at byte %d: the entry there is invalid, but a valid one follows at byte %d, so this is not an interrupted write"
             .formatted(where, offset, next.get()));
   }
 

@@ -14,36 +14,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of the catalog: a snapshot of the state and a log of all later changes, both of the
- * same generation, in their own directory. {@link LogFile} describes the format.
+ * The files of the catalog: a snapshot of the state and a log of all later changes. Both belong to
+ * the same generation and are stored in a dedicated directory. {@link LogFile} describes the
+ * format.
  *
- * <p><b>Appending.</b> One entry is written and synced, then the next. After a failure, the log is
- * not used any more: the disk may have any part of the data, and a second sync may succeed although
+ * <p><b>Appending.</b> Each entry is synced before the next is written. After a failure, the log is
+ * abandoned: the disk may hold any part of the data, and a second fsync may succeed although
  * nothing was written.
  *
  * <p><b>Rotating</b> starts the next generation. This is done if the log is large, was discarded,
- * or comes from an earlier process, which may have had a failed sync:
+ * or was written by an earlier process, whose last sync may have failed:
  *
  * <ol>
- *   <li>{@code log-N+1} with its header only, synced, directory synced;
- *   <li>{@code snapshot-N+1} by temporary name, sync, rename, sync of the directory: from here on
- *       generation N+1 is the catalog;
+ *   <li>{@code log-N+1} is created with only a header, then the file and directory are synced;
+ *   <li>{@code snapshot-N+1} is written under a temporary name, synced and renamed, and the
+ *       directory is synced: generation N+1 is now current;
  *   <li>{@code second-snapshot-N+1} in the same way: if one of the two is lost or damaged, the
  *       other one is used;
  *   <li>all files of generation N are deleted: the new snapshot replaces them.
  * </ol>
  *
- * <p>The log is created before the snapshot. So a snapshot without its log cannot come from a
- * crash: it is damage and is refused. A log without a snapshot can come from a crash only if it is
- * empty and there is an older generation, or if there was never a snapshot. After a crash between
- * the steps, the next start recognises the extra files. Their content also exists elsewhere.
+ * <p>The log is created before the snapshot. A crash therefore cannot leave a snapshot without its
+ * log, so a missing log counts as damage. A crash can leave a log without a snapshot only if the
+ * log is empty and there is an older generation, or if there was never a snapshot. After a crash
+ * between the steps, the next start recognises the extra files. They contain no unique data.
  *
- * <p>For one thread at a time.
+ * <p>Not thread-safe.
  */
 final class RecordLog {
   private static final Logger LOG = LoggerFactory.getLogger(RecordLog.class);
 
-  /** Space for the next snapshot of a large group, and for the changes until then. */
+  /** Space for a large group's next snapshot, and for the changes logged before it. */
   private static final long ROOM_BYTES = 2 << 20;
 
   private final Directory directory;
@@ -53,16 +54,12 @@ final class RecordLog {
   private volatile long sizeBytes;
 
   /**
-   * @param snapshot the state before the entries; empty if there is none, as in a directory without
-   *     a catalog
+   * @param snapshot the state before the entries; empty if the directory contains no catalog
    */
   record Recovered(Optional<Entry> snapshot, List<Entry> entries) {
     private static final Recovered NOTHING = new Recovered(Optional.empty(), List.of());
   }
 
-  /**
-   * @param bytesMax size of the log at which {@link #wantsRotation} becomes true
-   */
   RecordLog(Directory directory, long bytesMax) {
     this.directory = directory;
     this.bytesMax = bytesMax;
@@ -81,7 +78,7 @@ final class RecordLog {
     Contents log = readLog(current.get());
     if (log.tornBytes() > 0) {
       LOG.warn(
-          "removed {} bytes at the end of {}: an interrupted, unacknowledged write",
+          "removed {} bytes from the end of {}, left by an interrupted, unacknowledged write",
           log.tornBytes(),
           place(Kind.LOG, current.get()));
     }
@@ -95,9 +92,9 @@ final class RecordLog {
   }
 
   /**
-   * After an interrupted rotation, there may be a log without a snapshot, but it is empty. With
-   * entries, there was a snapshot, and it is lost. The first snapshot may be missing if there is a
-   * second one.
+   * An interrupted rotation may leave an empty log without a snapshot. If such a log has entries,
+   * its snapshot has been lost. The first copy of a snapshot may be missing as long as the second
+   * exists.
    */
   private void refuseOrphans(List<String> names, long current) throws IOException {
     boolean isNew = current > 0 || names.contains(Kind.LOG.fileName(1));
@@ -110,11 +107,11 @@ final class RecordLog {
             "%s has entries, but %s is missing".formatted(place(Kind.LOG, orphan.get()), lost));
       if (!isNew)
         throw new DamagedLogException(
-            "%s is missing in %s".formatted(lost, directory.description()));
+            "%s is missing from %s".formatted(lost, directory.description()));
     }
   }
 
-  /** The first of the two snapshots that can be read. */
+  /** Reads the first copy of the snapshot, or the second if the first is unreadable. */
   private Entry readSnapshot(List<String> names, long number) throws IOException {
     Optional<DamagedLogException> damage = Optional.empty();
     for (Kind kind : Kind.SNAPSHOTS) {
@@ -123,7 +120,7 @@ final class RecordLog {
         Entry snapshot = readSnapshot(kind, number);
         if (kind == Kind.SECOND_SNAPSHOT)
           LOG.warn(
-              "{} is {}: its copy {} is used",
+              "{} is {}: using its copy {}",
               place(Kind.SNAPSHOT, number),
               damage.isPresent() ? "damaged" : "missing",
               kind.fileName(number));
@@ -141,7 +138,7 @@ final class RecordLog {
     Contents contents = LogFile.read(where, kind, number, bytes);
     if (contents.entries().size() != 1 || contents.tornBytes() != 0) {
       throw new DamagedLogException(
-          "%s has %d entries and %d bytes after them, expected exactly one entry"
+          "%s has %d entries and %d trailing bytes; expected exactly one entry"
               .formatted(where, contents.entries().size(), contents.tornBytes()));
     }
     return contents.entries().getFirst();
@@ -151,7 +148,7 @@ final class RecordLog {
     String where = place(Kind.LOG, number);
     String name = Kind.LOG.fileName(number);
     if (!directory.has(name)) {
-      throw new DamagedLogException(where + " is missing although its snapshot is there");
+      throw new DamagedLogException(where + " is missing, although its snapshot exists");
     }
     return LogFile.read(where, Kind.LOG, number, directory.read(name));
   }
@@ -166,7 +163,7 @@ final class RecordLog {
   }
 
   /**
-   * Whether there is space for changes and for the next snapshot.
+   * Checks that there is space for changes and for the next snapshot.
    *
    * @throws NoSpaceException if there may be too little space
    */
@@ -174,14 +171,15 @@ final class RecordLog {
     long free = directory.metadataBytes();
     if (free < ROOM_BYTES)
       throw new NoSpaceException(
-          "%s has %d bytes free, a change of the catalog needs %d"
+          "%s has %d bytes free, but a catalog change needs %d"
               .formatted(directory.description(), free, ROOM_BYTES));
   }
 
   /** Appends one entry. It is durable when this returns. */
   void append(Entry entry) throws IOException {
     AppendFile log =
-        file.orElseThrow(() -> new IllegalStateException("append to a log after a failed write"));
+        file.orElseThrow(
+            () -> new IllegalStateException("cannot append to a log after a failed write"));
     boolean durable = false;
     try {
       log.append(LogFile.entry(entry));
@@ -225,47 +223,42 @@ final class RecordLog {
   }
 
   /**
-   * Deletes older files, because the snapshot of generation {@code current} is durable and replaces
-   * them. Files that cannot be deleted now are harmless, and the next rotation deletes them.
+   * Deletes older files, which the durable snapshot of generation {@code current} replaces. A file
+   * that cannot be deleted now is harmless; the next rotation deletes it.
    */
   private void deleteReplaced(long current, long revision) {
     try {
       for (String name : directory.list()) {
         if (!isOlder(name, current)) continue;
         LOG.info(
-            "delete {}: {} replaces it, with everything up to revision {}",
+            "deleting {}: superseded by {}, which contains everything up to revision {}",
             name,
             place(Kind.SNAPSHOT, current),
             revision);
         directory.delete(name);
       }
     } catch (IOException e) {
-      LOG.warn("could not delete the files that {} replaced", place(Kind.SNAPSHOT, current), e);
+      LOG.warn("could not delete the files superseded by {}", place(Kind.SNAPSHOT, current), e);
     }
   }
 
-  /**
-   * Whether the file belongs to an older generation, or is the temporary file of an interrupted
-   * snapshot.
-   */
   private static boolean isOlder(String name, long current) {
     return Stream.of(Kind.values())
         .flatMap(kind -> kind.generation(name.replaceFirst("\\.tmp$", "")).stream())
         .anyMatch(number -> number < current);
   }
 
-  /** Closes the file. The next write needs {@link #rotate} first. */
+  /** Closes the file. Call {@link #rotate} before the next write. */
   void giveUp() {
     Optional<AppendFile> old = file;
     file = Optional.empty();
     try {
       if (old.isPresent()) old.get().close();
     } catch (IOException e) {
-      LOG.warn("closing {} failed; it is no longer used", place(Kind.LOG, generation), e);
+      LOG.warn("could not close {}, which is no longer in use", place(Kind.LOG, generation), e);
     }
   }
 
-  /** Size of the current log in bytes. */
   long sizeBytes() {
     return sizeBytes;
   }

@@ -7,7 +7,7 @@ import io.backstay.model.Signed;
 public interface RecordSigner {
   Signed sign(byte[] content);
 
-  /** Whether this catalog, or an earlier one of the group, signed exactly this. */
+  /** Whether this catalog, or an earlier one of the group, signed exactly this content. */
   default boolean hasSigned(byte[] content, Signed claimed) {
     return claimed.equals(sign(content));
   }

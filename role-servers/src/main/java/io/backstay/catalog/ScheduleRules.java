@@ -9,9 +9,7 @@ import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * Decides the catalog's replies about schedules (rule S1). They may name volumes that do not exist.
- */
+/** Handles schedule commands (rule S1). A schedule is allowed to name unknown volumes. */
 final class ScheduleRules {
   /** All schedules must fit into the frame of one reply. */
   private static final int BYTES_MAX = FrameCodec.HEAD_BYTES_MAX / 4 * 3;
@@ -40,7 +38,9 @@ final class ScheduleRules {
             new Reply.Written(next));
     return Cbor.write(List.copyOf(decision.next().schedules().values())).length > BYTES_MAX
         ? CatalogRules.refused(
-            state, CatalogRules.full("schedules", "one schedule can stand for many volumes"))
+            state,
+            CatalogRules.full(
+                "schedules", "combine schedules; one schedule can cover many volumes"))
         : decision;
   }
 

@@ -30,7 +30,7 @@ final class ServerRules {
             state, List.of(new CatalogChange.ServerRemoved(remove.name())), new Reply.Done());
   }
 
-  /** All servers of the host, or none. */
+  /** Removes either all servers of the host or none. */
   static Decision removeHost(CatalogState state, String host) {
     List<CatalogChange> changes = new ArrayList<>();
     CatalogState next = state;
@@ -59,7 +59,8 @@ final class ServerRules {
                   volumes.size(),
                   volumes.stream().limit(NAMED_MAX).collect(Collectors.joining(", ")),
                   volumes.size() > NAMED_MAX ? " and others" : ""),
-          "backstay server drain %s; if it is lost for good, add --accept-gap".formatted(server));
+          "run 'backstay server drain %s'; if the server is permanently lost, add --accept-gap"
+              .formatted(server));
     Optional<ScheduleRecord> schedule =
         state.schedules().values().stream()
             .filter(one -> one.with().containsValue(server))
@@ -73,7 +74,9 @@ final class ServerRules {
         state.servers().values().stream().filter(one -> one.record().role() == role).count() == 1;
     return isOnly
         ? needed(
-            server, "it is the only " + role.word(), "add another one first: backstay up --help")
+            server,
+            "it is the only " + role.word(),
+            "add another server with this role first; see: backstay up --help")
         : Optional.empty();
   }
 

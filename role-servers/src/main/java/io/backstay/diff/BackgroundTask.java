@@ -4,13 +4,12 @@ import io.backstay.seam.Time;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 
-/** A piece of work in its own thread. The caller can wait for its end. */
+/** A task that runs in its own thread. The caller can wait for it to finish. */
 public final class BackgroundTask {
   private final String name;
   private final Thread thread;
   private Throwable failed;
 
-  /** The work to be done. */
   public interface Work {
     void run() throws IOException;
   }
@@ -29,16 +28,16 @@ public final class BackgroundTask {
     try {
       work.run();
     } catch (IOException | RuntimeException | Error e) {
-      // The caller must not take failed work for done.
+      // The caller must not mistake failed work for completed work.
       failed = e;
     }
   }
 
   /**
-   * Waits until it is done.
+   * Waits for the work to finish.
    *
-   * @throws IOException if the work threw it
-   * @throws IllegalStateException if it ended by a bug or without memory
+   * @throws IOException if the work threw an IOException
+   * @throws IllegalStateException if the work failed because of a bug or ran out of memory
    */
   public void await() throws IOException {
     try {
@@ -51,7 +50,7 @@ public final class BackgroundTask {
     if (failed != null) throw new IllegalStateException(name, failed);
   }
 
-  /** Waits until the work has ended, successfully or not. */
+  /** Waits until the work has finished, successfully or not. */
   public void end() {
     boolean interrupted = false;
     while (true) {

@@ -12,12 +12,12 @@ final class BlockChecksums {
   private final CRC32C crc = new CRC32C();
   private Column whole = new Column();
 
-  /** Present once the checksums are too many to keep: the checksums of the checksums. */
+  /** Checksums of the checksum table. Present once the table is too large to keep in memory. */
   private Optional<BlockChecksums> ofTable = Optional.empty();
 
   private long bytes;
 
-  /** Adds the buffer's bytes from its position to its limit. Neither of the two changes. */
+  /** Adds the buffer's remaining bytes, without changing its position or limit. */
   void add(ByteBuffer passing) {
     ByteBuffer from = passing.duplicate();
     while (from.hasRemaining()) {
@@ -34,12 +34,11 @@ final class BlockChecksums {
     }
   }
 
-  /** A checksum as it is stored. */
   static ByteBuffer encoded(int checksum) {
     return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN).putInt(0, checksum);
   }
 
-  /** Forgets the checksums so far and from now on, and keeps only those of a table of them. */
+  /** From now on, keeps only the checksums of the checksum table, not the table itself. */
   void summarise() {
     if (ofTable.isPresent()) return;
     ofTable = Optional.of(new BlockChecksums());
@@ -47,7 +46,7 @@ final class BlockChecksums {
     whole = new Column();
   }
 
-  /** Present after {@link #summarise}. It covers the complete blocks. */
+  /** Present after {@link #summarise}. Covers only complete blocks. */
   Optional<BlockChecksums> ofTable() {
     return ofTable;
   }
@@ -56,7 +55,7 @@ final class BlockChecksums {
     return bytes;
   }
 
-  /** 4 bytes each, little-endian. The last block may be shorter. */
+  /** The checksums, 4 bytes each, little-endian. The last one may cover a partial block. */
   Bytes checksums() {
     if (bytes % Payload.CHECKSUM_BLOCK == 0) return whole.toBytes();
     Column all = whole.copy();

@@ -9,20 +9,19 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The codecs of wdiffs for one thread. They keep their memory between payloads. A payload is the
- * data of one record and is compressed on its own. All buffers are direct and used from position to
- * limit.
+ * The wdiff codecs for one thread, with reusable memory. Each payload (the data of one record) is
+ * compressed separately. All buffers are direct and used from position to limit.
  */
 public final class Codecs implements AutoCloseable {
   private final Map<Compression.Type, Codec> unpacking = new EnumMap<>(Compression.Type.class);
   private final Map<Compression, Codec> packing = new HashMap<>();
 
   /**
-   * Compresses into {@code into} at its position, which moves to the end of the result.
+   * Compresses into {@code into} at its position, and advances the position past the result.
    *
-   * @param into with room for {@link #roomFor}
-   * @return the compression of the result: none if it would not be smaller; then the data are
-   *     copied
+   * @param into must have space for {@link #roomFor} bytes
+   * @return the compression used: none if compressing would not save space, in which case the data
+   *     is copied
    */
   Compression.Type compress(Compression wanted, ByteBuffer raw, ByteBuffer into) {
     int at = into.position();
@@ -38,31 +37,28 @@ public final class Codecs implements AutoCloseable {
     return Compression.Type.NONE;
   }
 
-  /** Size that {@link #compress} may need in the worst case. */
+  /** The output size that {@link #compress} needs in the worst case. */
   static int roomFor(int rawBytes) {
     return rawBytes + rawBytes / 4 + 1024;
   }
 
-  /**
-   * The bytes from position to limit in a direct buffer. They are copied only if the buffer is not
-   * direct.
-   */
+  /** Returns the remaining bytes in a direct buffer. Copies them only if necessary. */
   static ByteBuffer direct(ByteBuffer bytes) {
     if (bytes.isDirect()) return bytes;
     return ByteBuffer.allocateDirect(bytes.remaining()).put(bytes.duplicate()).flip();
   }
 
   /**
-   * Unpacks a payload into {@code into}, which is filled to its limit.
+   * Decompresses a payload into {@code into}, filling it to its limit.
    *
-   * @param stored the record's payload, after its checksum was compared
-   * @throws MalformedDiffException if the unpacked size is not exactly the record's length
+   * @param stored the record's payload, with its checksum already verified
+   * @throws MalformedDiffException if the decompressed size differs from the record's length
    */
   public void unpack(DiffRecord record, ByteBuffer stored, ByteBuffer into)
       throws MalformedDiffException {
     if (into.remaining() != record.rawBytes())
       throw new IllegalArgumentException(
-          "room of %d bytes for %s".formatted(into.remaining(), record));
+          "a buffer of %d bytes is the wrong size for %s".formatted(into.remaining(), record));
     if (record.compression() == Compression.Type.NONE) {
       into.put(stored.duplicate());
       return;
@@ -82,13 +78,13 @@ public final class Codecs implements AutoCloseable {
       found = e.getMessage();
     }
     throw new MalformedDiffException(
-        "a payload of %d bytes, compressed by %s, should unpack to %d: %s"
+        "a payload of %d bytes, compressed with %s, should unpack to %d bytes: %s"
             .formatted(record.dataBytes(), record.compression().word(), record.rawBytes(), found));
   }
 
   private static Codec codec(Compression compression) {
     return switch (compression.type()) {
-      case NONE -> throw new IllegalArgumentException("what is not compressed needs no codec");
+      case NONE -> throw new IllegalArgumentException("uncompressed data needs no codec");
       case GZIP -> new ZlibCodec(compression.level());
       case SNAPPY -> new SnappyCodec();
       case LZMA -> new XzCodec(compression.level());

@@ -3,7 +3,7 @@ package io.backstay.diff;
 import io.backstay.model.Bytes;
 import java.util.Arrays;
 
-/** A list of numbers with the same width, little-endian, as in sidecars. */
+/** A list of fixed-width little-endian numbers, as used in sidecars. */
 final class Column {
   private byte[] content = new byte[256];
   private int bytes;

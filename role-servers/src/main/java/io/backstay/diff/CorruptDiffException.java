@@ -2,7 +2,7 @@ package io.backstay.diff;
 
 import io.backstay.seam.DamagedDataException;
 
-/** A stored wdiff is damaged. The message gives the position and the found and expected values. */
+/** A stored wdiff is damaged. The message has the position and the actual and expected values. */
 public final class CorruptDiffException extends DamagedDataException {
   private static final long serialVersionUID = 1L;
 

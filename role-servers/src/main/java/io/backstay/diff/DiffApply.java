@@ -7,12 +7,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Writes a wdiff onto an image: data where it has data, zeroes where it has zeroes or discards
- * (rule L7). A repetition changes nothing, so after an interruption it starts from the beginning.
- * Not thread-safe.
+ * Writes a wdiff onto an image: data extents are copied, and zero and discard extents are zeroed
+ * (rule L7). This is idempotent, so an interrupted apply simply starts over. Not thread-safe.
  *
- * <p>The unit of a wdiff is a sector, but a device may need larger blocks. Then the blocks at both
- * ends of an extent are read, changed and written.
+ * <p>A wdiff addresses sectors, but a device may require larger blocks. The blocks at both ends of
+ * an extent are then updated by read-modify-write.
  */
 public final class DiffApply {
   private static final int BUFFER_BYTES = 1 << 20;
@@ -27,22 +26,23 @@ public final class DiffApply {
   }
 
   /**
-   * Writes the rest of the diffs. The caller has to flush the target.
+   * Writes all remaining extents of the diffs. The caller must flush the target.
    *
-   * @throws DiffBeyondImageException if an extent ends after the image; it is not written then
+   * @throws DiffBeyondImageException if an extent extends past the end of the image; that extent is
+   *     not written
    */
   public void writeAll(DiffMerge diffs) throws IOException {
     while (diffs.next()) writeCurrent(diffs);
     finish();
   }
 
-  /** Writes the current extent of the diffs, for callers that report the progress. */
+  /** Writes the current extent of the diffs, for callers that report progress. */
   public void writeCurrent(DiffMerge diffs) throws IOException {
     long from = diffs.offsetSectors() * LogLayout.SECTOR_BYTES;
     long end = from + (long) diffs.sectors() * LogLayout.SECTOR_BYTES;
     if (end > target.sizeBytes())
       throw new DiffBeyondImageException(
-          "the diff has %s from byte %d to %d, %s has %d bytes"
+          "the diff has %s from byte %d to %d, but %s has only %d bytes"
               .formatted(diffs.kind(), from, end, target, target.sizeBytes()));
     switch (diffs.kind()) {
       case NORMAL -> {
@@ -58,7 +58,7 @@ public final class DiffApply {
     }
   }
 
-  /** Writes the last zeroes, which were delayed. */
+  /** Writes any deferred zeroes. */
   public void finish() throws IOException {
     if (zeroFrom < zeroEnd) zero(zeroFrom, zeroEnd);
     zeroFrom = 0;
@@ -99,9 +99,7 @@ public final class DiffApply {
     }
   }
 
-  /**
-   * Reads the block at a position into the buffer, whose first byte belongs to another position.
-   */
+  /** Reads the block at offset {@code block} into the buffer, which starts at {@code bufferAt}. */
   private void load(long bufferAt, long block) throws IOException {
     int at = (int) (block - bufferAt);
     int length = Math.min(target.alignmentBytes(), aligned.limit() - at);

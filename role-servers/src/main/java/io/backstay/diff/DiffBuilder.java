@@ -10,20 +10,20 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Makes a wdiff from a part of the log, with the newest data of each sector. A write of zeroes
- * needs no payload, and a discarded range reads as zeroes (rule L7).
+ * Builds a wdiff from part of the log, with the newest data of each sector. A write of zeroes needs
+ * no payload, and a discarded range reads as zeroes (rule L7).
  *
- * <p>It refers to the packs' data without a copy. So it needs as much memory as the log: between
- * two cuts, at most 32 MiB and a pack (rule M1). For longer logs, make several wdiffs and merge
- * them. Not thread-safe.
+ * <p>The builder references the packs' data without copying it, so it needs as much memory as the
+ * log: at most 32 MiB plus one pack between two cuts (rule M1). For longer logs, make several
+ * wdiffs and merge them. Not thread-safe.
  */
 public final class DiffBuilder {
   private static final ByteBuffer NO_DATA = ByteBuffer.allocateDirect(0);
 
-  /** By first sector. They do not overlap. */
+  /** Non-overlapping extents, keyed by first sector. */
   private final TreeMap<Long, Extent> extents = new TreeMap<>();
 
-  /** An extent of sectors. Its data begin at byte {@code dataAt} of the pack's data. */
+  /** An extent of sectors. Its data starts at byte {@code dataAt} of the pack's data. */
   private record Extent(long from, long end, Kind kind, ByteBuffer pack, int dataAt) {
     Extent upTo(long sector) {
       return new Extent(from, sector, kind, pack, dataAt);
@@ -42,7 +42,7 @@ public final class DiffBuilder {
   }
 
   /**
-   * Adds the next pack of the log. The caller has compared its checksums.
+   * Adds the next pack of the log. The caller has verified its checksums.
    *
    * @param data the pack's blocks of data, from position to limit; must not change until this
    *     builder is cleared
@@ -50,7 +50,7 @@ public final class DiffBuilder {
   public void add(PackHeader pack, ByteBuffer data) {
     if (data.remaining() != (long) pack.dataBlocks() * pack.blockBytes())
       throw new IllegalArgumentException(
-          "%d bytes of data for a pack of %d blocks"
+          "%d bytes of data do not match a pack of %d blocks"
               .formatted(data.remaining(), pack.dataBlocks()));
     ByteBuffer blocks = data.slice();
     for (LogRecord record : pack.records())
@@ -58,16 +58,16 @@ public final class DiffBuilder {
   }
 
   /**
-   * Adds the next record of the log. The caller has compared its checksum.
+   * Adds the next record of the log. The caller has verified its checksum.
    *
-   * @param data for a write, exactly its data, from position to limit, as in {@link
-   *     #add(PackHeader,ByteBuffer)}; otherwise ignored
+   * @param data the data of a write, from position to limit, as in {@link
+   *     #add(PackHeader,ByteBuffer)}; ignored for other records
    */
   public void add(LogRecord record, ByteBuffer data) {
     ByteBuffer bytes = data.slice();
     if (record.kind() == LogRecord.Kind.NORMAL && bytes.remaining() != record.dataBytes())
       throw new IllegalArgumentException(
-          "%d bytes of data for %s".formatted(bytes.remaining(), record));
+          "%d bytes of data do not match %s".formatted(bytes.remaining(), record));
     add(record, bytes, 0);
   }
 
@@ -89,7 +89,7 @@ public final class DiffBuilder {
     return extents.size();
   }
 
-  /** Writes all extents. The caller has to finish the writer, and must keep the data until then. */
+  /** Writes all extents. The caller must keep the data until it has finished the writer. */
   public void writeTo(DiffWriter out) throws IOException {
     for (Extent extent : extents.values())
       out.addLasting(extent.from, extent.end - extent.from, extent.kind, extent.data());
@@ -100,7 +100,7 @@ public final class DiffBuilder {
     extents.clear();
   }
 
-  /** Adds the newest extent, and cuts its range out of older ones. */
+  /** Adds the newest extent, trimming any older extents that it overlaps. */
   private void put(Extent newest) {
     Map.Entry<Long, Extent> before = extents.lowerEntry(newest.from);
     if (before != null && before.getValue().end > newest.from) {

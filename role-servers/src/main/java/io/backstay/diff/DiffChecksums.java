@@ -10,12 +10,12 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * The CRC32C of each 64 KiB of a stored wdiff. They are in its sidecar, or for a large wdiff in a
- * {@link DiffSidecar.Table table} at its end, of which one block at a time is in memory.
- * Thread-safe.
+ * The CRC32C of each 64 KiB of a stored wdiff. The checksums are in the sidecar or, for a large
+ * wdiff, in a {@link DiffSidecar.Table table} at the end of the wdiff. One block of the table is in
+ * memory at a time. Thread-safe.
  */
 public final class DiffChecksums {
-  /** Number of checksums in a block of the table. */
+
   static final int IN_BLOCK = Payload.CHECKSUM_BLOCK / Integer.BYTES;
 
   private final String name;
@@ -41,14 +41,12 @@ public final class DiffChecksums {
     this.tabled = (int) (sidecar.tableAt() / Payload.CHECKSUM_BLOCK);
   }
 
-  /** The memory that this may take. */
+  /** The maximum memory that this object uses. */
   public int sizeBytes() {
     return listed.limit() + (tabled == 0 ? 0 : Payload.CHECKSUM_BLOCK);
   }
 
-  /**
-   * The number of the wdiff's block that has the checksum of a block; empty if the sidecar has it.
-   */
+  /** The table block that holds this block's checksum; empty if the sidecar holds it. */
   public Optional<Integer> tableBlock(int block) {
     return block >= tabled ? Optional.empty() : Optional.of(tabled + block / IN_BLOCK);
   }
@@ -71,18 +69,18 @@ public final class DiffChecksums {
     wdiff.read(offset, bytes);
     if (Payload.checksumsOf(bytes.flip())[0] != listed.getInt(Integer.BYTES * number))
       throw new CorruptDiffException(
-          "the checksums at byte %d of the wdiff of %s are damaged".formatted(offset, name));
+          "the checksums at byte %d in the wdiff for %s are damaged".formatted(offset, name));
     return new TableBlock(number, bytes.order(ByteOrder.LITTLE_ENDIAN));
   }
 
-  /** Checks a wdiff that is being received, whose table comes last. */
+  /** Verifies a wdiff as it is received, even though its table arrives last. */
   public final class InOrder {
     private final CRC32C table = new CRC32C();
     private int block;
 
     /**
-     * Whether the next block may have this checksum. Damage before the table is noticed within 1
-     * GiB, and at the latest when the table begins.
+     * Checks the next block's checksum. Damaged data may be detected up to 1 GiB later, but always
+     * before the table starts.
      */
     public boolean accepts(int checksum) {
       int number = block++;

@@ -8,9 +8,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * An incomplete wdiff with a temporary name, written by direct IO. It becomes a diff when it is
- * renamed. If it is closed before that, it is deleted, unless it is a lasting one. For one thread
- * at a time.
+ * An incomplete wdiff with a temporary name, written with direct IO. Renaming turns the draft into
+ * a diff. Closing a draft before the rename deletes it, unless it was created by {@link #lasting}.
+ * Not thread-safe.
  */
 public final class DiffDraft implements DiffOutput, Closeable {
   private final Directory directory;
@@ -21,8 +21,8 @@ public final class DiffDraft implements DiffOutput, Closeable {
 
   /**
    * @param name temporary name; an older file with this name is replaced
-   * @param memory owned by the caller, who must keep it until {@link #finish}; aligned, size a
-   *     multiple of 4096 bytes
+   * @param memory owned by the caller, who must keep it until {@link #finish}; must be aligned, and
+   *     its size must be a multiple of 4096 bytes
    */
   public DiffDraft(Directory directory, String name, ByteBuffer memory) throws IOException {
     this.directory = directory;
@@ -40,7 +40,7 @@ public final class DiffDraft implements DiffOutput, Closeable {
   }
 
   /**
-   * A draft that stays when it is closed, so that a later process can continue it.
+   * A draft that is kept when closed, so that it can be resumed after a restart.
    *
    * @param sizeBytes length of the existing data to keep; the rest is removed
    */
@@ -74,17 +74,17 @@ public final class DiffDraft implements DiffOutput, Closeable {
     return output.sizeBytes();
   }
 
-  /** Writes all data so far. More may follow. They are durable only after {@link #flush}. */
+  /** Writes all buffered data; more may follow. The data is durable only after {@link #flush}. */
   public void settle() throws IOException {
     output.settle();
   }
 
-  /** Makes the written data durable. Another thread may write meanwhile. */
+  /** Makes the written data durable. Another thread may write concurrently. */
   public void flush() throws IOException {
     device.flush();
   }
 
-  /** Writes the rest. No more data may follow. They are durable only after {@link #sync}. */
+  /** Writes the buffered data; no more may follow. It is durable only after {@link #sync}. */
   public void finish() throws IOException {
     output.finish();
   }
@@ -100,7 +100,7 @@ public final class DiffDraft implements DiffOutput, Closeable {
     return directory.openDevice(name);
   }
 
-  /** Renames the file. The name is durable only after a sync of the directory. */
+  /** Renames the file. The new name is durable only after the directory is synced. */
   public void rename(String newName) throws IOException {
     directory.rename(name, newName);
     stays = true;

@@ -18,11 +18,10 @@ public final class DiffInput implements Closeable {
   private ByteBuffer beside = ByteBuffer.allocateDirect(0);
   private long taken;
 
-  /** The origin of the bytes. */
   interface Source extends Closeable {
     /**
-     * Fills the cleared window with the next bytes and prepares it for reading. It may stay partly
-     * empty only at the end.
+     * Fills the cleared window with the next bytes and prepares it for reading. The window is
+     * filled completely, except at the end of the input.
      */
     void fill(ByteBuffer window) throws IOException;
   }
@@ -35,18 +34,18 @@ public final class DiffInput implements Closeable {
 
   /**
    * @param name for messages
-   * @param in a blocking channel; closed together with this
+   * @param in a blocking channel; closed when this object is closed
    */
   public static DiffInput of(String name, ReadableByteChannel in) {
     return new DiffInput(name, new ChannelSource(in), ByteBuffer.allocateDirect(128 << 10));
   }
 
   /**
-   * A stored wdiff of an archive or proxy. Each block is compared with its stored checksum before
-   * it is used (rule X3).
+   * Reads a wdiff stored on an archive or proxy. Each block is verified against its stored checksum
+   * before it is used (rule X3).
    *
    * @param name for messages
-   * @param device closed together with this, also if this call fails
+   * @param device closed when this object is closed, or if this call fails
    */
   public static DiffInput of(String name, BlockDevice device, DiffSidecar sidecar)
       throws IOException {
@@ -70,7 +69,7 @@ public final class DiffInput implements Closeable {
   }
 
   /**
-   * The next bytes: the requested number, or fewer at the end of the input.
+   * Reads the requested number of bytes, or fewer at the end of the input.
    *
    * @return a direct buffer, valid until the next call
    */
@@ -95,7 +94,7 @@ public final class DiffInput implements Closeable {
     return beside.flip().slice();
   }
 
-  /** Skips bytes. Returns false if the input ends before. */
+  /** Skips bytes. Returns false if the input ends first. */
   public boolean skip(long bytes) throws IOException {
     long left = bytes;
     while (left > 0) {

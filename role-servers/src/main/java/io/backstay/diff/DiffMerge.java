@@ -16,14 +16,14 @@ import java.util.PriorityQueue;
 /**
  * Reads several wdiffs as one: for each sector, the newest data or zeroes, in address order.
  *
- * <p>It sweeps over the volume. At each address, the newest wdiff with an extent there wins, until
- * this extent ends or that of a newer one begins. Older extents are cut, and their remaining parts
- * keep their kind and data. Extents are not joined. If an extent is completely covered by newer
- * ones, its payload is never read or unpacked.
+ * <p>The merge sweeps across the volume. At each address, the newest wdiff with an extent there
+ * wins, until that extent ends or an extent of a newer wdiff starts. Older extents are trimmed, and
+ * their remaining parts keep their kind and data. Extents are not joined. If an extent is
+ * completely covered by newer ones, its payload is never read or decompressed.
  *
- * <p>Memory: for each input, a window of 128 KiB, and one unpacked record if it was cut. It does
- * not grow with the files. If there are too many inputs to open at once, merge them in groups. Not
- * thread-safe.
+ * <p>Memory: for each input, a window of 128 KiB, plus the decompressed record if its extent was
+ * trimmed. Memory use does not depend on the file sizes. If there are too many inputs to open at
+ * once, merge them in groups. Not thread-safe.
  */
 public final class DiffMerge implements Closeable {
   private static final ByteBuffer NO_DATA = ByteBuffer.allocateDirect(0);
@@ -31,7 +31,7 @@ public final class DiffMerge implements Closeable {
   private final List<Head> heads = new ArrayList<>();
   private final Codecs codecs = new Codecs();
 
-  /** Inputs whose current extent begins after the sweep. */
+  /** Inputs whose current extent starts after the sweep position. */
   private final PriorityQueue<Head> ahead =
       new PriorityQueue<>(Comparator.comparingLong((Head head) -> head.stretch.offsetSectors()));
 
@@ -43,7 +43,6 @@ public final class DiffMerge implements Closeable {
   private Head winner;
   private Stretch current;
 
-  /** An input with its current extent. */
   private static final class Head {
     final DiffSource source;
     final int age;
@@ -62,8 +61,8 @@ public final class DiffMerge implements Closeable {
   }
 
   /**
-   * @param oldestFirst in the order in which they apply; closed together with this, also if this
-   *     call fails
+   * @param oldestFirst the inputs, in the order in which they are applied; closed when this object
+   *     is closed, or if this call fails
    */
   public DiffMerge(List<? extends DiffSource> oldestFirst) throws IOException {
     for (DiffSource source : oldestFirst) heads.add(new Head(source, heads.size()));
@@ -75,10 +74,7 @@ public final class DiffMerge implements Closeable {
     }
   }
 
-  /**
-   * Moves to the next extent. Returns false if there is none. The sweep is then at the end of the
-   * last one.
-   */
+  /** Moves to the next extent. If there is none, returns false and stays after the last one. */
   public boolean next() throws IOException {
     enter();
     if (begun.isEmpty()) {
@@ -99,8 +95,8 @@ public final class DiffMerge implements Closeable {
   }
 
   /**
-   * Adds all inputs whose extent begins at the sweep or before, and removes ended ones from the
-   * top.
+   * Adds all inputs whose extent starts at or before the sweep position, and removes finished
+   * extents from the top of the queue.
    */
   private void enter() throws IOException {
     while (!ahead.isEmpty() && ahead.peek().stretch.offsetSectors() <= sector)
@@ -118,7 +114,7 @@ public final class DiffMerge implements Closeable {
     return false;
   }
 
-  /** Begin of the current extent. */
+  /** Start of the current extent. */
   public long offsetSectors() {
     return current.offsetSectors();
   }
@@ -138,20 +134,20 @@ public final class DiffMerge implements Closeable {
     return whole.slice(from * LogLayout.SECTOR_BYTES, current.sectors() * LogLayout.SECTOR_BYTES);
   }
 
-  /** The session of the newest input, which is that of the merged diff. There must be an input. */
+  /** The merged diff's session, taken from the newest input. Requires at least one input. */
   public SessionUuid uuid() {
     return heads.getLast().source.uuid();
   }
 
   /**
-   * Writes the rest. If a payload is used completely and has the wanted compression, it is copied
-   * without unpacking. The caller has to finish the writer.
+   * Writes all remaining extents. A payload that is used in full and already has the requested
+   * compression is copied without being decompressed. The caller must finish the writer.
    */
   public void writeTo(DiffWriter out) throws IOException {
     while (next()) writeCurrentTo(out);
   }
 
-  /** Writes the current extent, for callers that report the progress. */
+  /** Writes the current extent, for callers that report progress. */
   public void writeCurrentTo(DiffWriter out) throws IOException {
     if (kind() != Kind.NORMAL) {
       out.add(offsetSectors(), sectors(), kind(), NO_DATA);

@@ -11,7 +11,7 @@ public interface DiffOutput {
   /** Writes the buffer from its position to its limit. Afterwards, the caller may change it. */
   void write(ByteBuffer bytes) throws IOException;
 
-  /** Appends to a file. The caller has to sync it. */
+  /** Appends to a file. The caller must sync it. */
   static DiffOutput to(AppendFile file) {
     return file::append;
   }

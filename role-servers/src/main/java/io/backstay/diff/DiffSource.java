@@ -6,9 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/**
- * Reads a wdiff as a sequence of extents in address order, which do not overlap. Not thread-safe.
- */
+/** Reads a wdiff as a sequence of non-overlapping extents in address order. Not thread-safe. */
 public interface DiffSource extends Closeable {
   /** Name of the input, for messages. */
   String name();
@@ -19,7 +17,7 @@ public interface DiffSource extends Closeable {
   /**
    * The next extent; empty at the end.
    *
-   * @throws io.backstay.wdiff.MalformedDiffException with the position and the found and expected
+   * @throws io.backstay.wdiff.MalformedDiffException with the position and the actual and expected
    *     values
    */
   Optional<Stretch> next() throws IOException;
@@ -28,14 +26,14 @@ public interface DiffSource extends Closeable {
   long position();
 
   /**
-   * The stored payload of the last extent's record, after its checksum was compared. A direct
-   * buffer, valid until {@link #next()}. Only for normal extents.
+   * The stored payload of the current extent's record, with its checksum verified. A direct buffer,
+   * valid until {@link #next()}. Only for normal extents.
    */
   ByteBuffer stored() throws IOException;
 
   /**
-   * The unpacked data of exactly the last extent. A direct buffer, valid until {@link #next()}.
-   * Only for normal extents.
+   * The decompressed data, trimmed to the current extent. A direct buffer, valid until {@link
+   * #next()}. Only for normal extents.
    */
   ByteBuffer raw(Codecs codecs) throws IOException;
 }

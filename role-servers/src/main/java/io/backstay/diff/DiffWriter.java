@@ -6,39 +6,34 @@ import io.backstay.wdiff.DiffRecord.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/**
- * Writes a wdiff from extents, which must come in address order without overlaps. Not thread-safe.
- */
+/** Writes a wdiff from extents, which must be in address order and disjoint. Not thread-safe. */
 public sealed interface DiffWriter extends AutoCloseable
     permits SortedDiffWriter, IndexedDiffWriter {
   /**
-   * Adds an extent. It is split into records of at most {@link DiffRecord#WRITTEN_SECTORS_MAX}, or
-   * larger ones if it is long and has no data.
+   * Adds an extent, split into records of at most {@link DiffRecord#WRITTEN_SECTORS_MAX}. A long
+   * extent without data gets larger records.
    *
-   * @param raw exactly the data of a normal extent, from position to limit; otherwise ignored
+   * @param raw the data of a normal extent, from position to limit; ignored for other kinds
    */
   void add(long offsetSectors, long sectors, Kind kind, ByteBuffer raw) throws IOException;
 
-  /**
-   * As {@link #add}, for data that do not change before {@link #finish}, so they need not be
-   * copied.
-   */
+  /** Like {@link #add}, but may skip copying: the data must not change before {@link #finish}. */
   default void addLasting(long offsetSectors, long sectors, Kind kind, ByteBuffer raw)
       throws IOException {
     add(offsetSectors, sectors, kind, raw);
   }
 
   /**
-   * Adds a normal record of another wdiff with its compressed payload. It is not split.
+   * Adds a normal record from another wdiff, without splitting or recompressing it.
    *
-   * @param stored the stored payload from position to limit, after its checksum was compared
+   * @param stored the stored payload from position to limit, with its checksum already verified
    */
   void addStored(DiffRecord record, ByteBuffer stored) throws IOException;
 
-  /** Writes the rest and the end of the file. */
+  /** Writes any buffered data, followed by the end of the file. */
   void finish() throws IOException;
 
-  /** The compression for payloads that become smaller by it. */
+  /** The compression method. A payload that would not shrink is stored uncompressed. */
   Compression.Type compression();
 
   /** Number of bytes written so far. */

@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Writes data of any size to a device sequentially, by direct IO. Small parts are collected in a
- * buffer. Large parts that are already aligned are written without a copy. The device grows with
- * them. Not thread-safe.
+ * Writes data of any size to a device sequentially, using direct IO. Small parts are collected in a
+ * buffer. Large parts that are already aligned are written without a copy. The device grows as
+ * needed. Not thread-safe.
  */
 final class GatheredOutput implements DiffOutput {
   private static final int ALIGNMENT = BufferPool.ALIGNMENT_BYTES;
@@ -18,12 +18,12 @@ final class GatheredOutput implements DiffOutput {
   private long written;
 
   /**
-   * @param memory owned by the caller, who must keep it until {@link #finish}; aligned, size a
-   *     multiple of 4096 bytes
+   * @param memory owned by the caller, who must keep it until {@link #finish}; must be aligned, and
+   *     its size must be a multiple of 4096 bytes
    */
   GatheredOutput(BlockDevice device, ByteBuffer memory) {
     if (!BufferPool.isAligned(memory.slice(0, 0)) || memory.capacity() % ALIGNMENT != 0)
-      throw new IllegalArgumentException("no memory for direct IO: " + memory);
+      throw new IllegalArgumentException("the buffer is not aligned for direct IO: " + memory);
     this.device = device;
     this.gathered = memory.duplicate().clear();
   }
@@ -38,7 +38,6 @@ final class GatheredOutput implements DiffOutput {
     return output;
   }
 
-  /** Total number of bytes so far. */
   long sizeBytes() {
     return written + gathered.position();
   }
@@ -77,14 +76,14 @@ final class GatheredOutput implements DiffOutput {
     written = end;
   }
 
-  /** Writes the collected data, too. If more data follow, the last block is written again. */
+  /** Writes the buffered data. If more data follows, the last block is rewritten. */
   void settle() throws IOException {
     long before = written;
     if (gathered.position() > 0) append(gathered.duplicate().flip());
     written = before;
   }
 
-  /** Writes the rest. No more data may follow. The caller has to flush the device. */
+  /** Writes the buffered data; no more may follow. The caller must flush the device. */
   void finish() throws IOException {
     if (gathered.position() == 0) return;
     append(gathered.flip());

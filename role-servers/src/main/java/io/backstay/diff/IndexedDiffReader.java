@@ -23,17 +23,17 @@ import java.util.Optional;
  * Reads an indexed wdiff in the order of its index. It verifies everything: the header, the
  * position of the index, each record and their order, and each payload that is read.
  *
- * <p>It keeps a part of the index and the last unpacked payloads in memory: at most 32 MiB and one
- * payload. An index often refers to the same payload twice, if a later write covers the middle of
- * it.
+ * <p>The reader keeps part of the index and the most recently decompressed payloads in memory: at
+ * most 32 MiB plus one payload. An index often refers to the same payload twice, because a later
+ * write has overwritten the middle of that payload.
  */
 public final class IndexedDiffReader implements DiffSource {
   private static final int INDEX_WINDOW_RECORDS = 1024;
   private static final long CACHED_BYTES_MAX = 32 << 20;
 
   /**
-   * Even for constant data, no codec has a better ratio than this. Otherwise, a short file whose
-   * index alternates between large payloads could take hours to unpack (rule U10).
+   * No codec exceeds this compression ratio, even for constant data. Without the limit, a short
+   * file whose index alternates between large payloads could take hours to decompress (rule U10).
    */
   private static final long UNPACKED_PER_BYTE_MAX = 32 << 10;
 
@@ -51,7 +51,6 @@ public final class IndexedDiffReader implements DiffSource {
   private IndexRecord record;
   private ByteBuffer stored = ByteBuffer.allocateDirect(0);
 
-  /** A payload in the file, as a record of the index refers to it. */
   private record Payload(long fileOffset, DiffRecord record) {
     static Payload of(Shown shown) {
       return new Payload(shown.fileOffset(), shown.payload(0));
@@ -62,7 +61,7 @@ public final class IndexedDiffReader implements DiffSource {
    * Reads the header and finds the index.
    *
    * @param name for messages
-   * @param file closed together with this, also if this call fails
+   * @param file closed when this object is closed, or if this call fails
    */
   public IndexedDiffReader(String name, SeekableByteChannel file) throws IOException {
     this.name = name;
@@ -73,7 +72,7 @@ public final class IndexedDiffReader implements DiffSource {
       fill(0, first.limit((int) Math.min(fileBytes, first.capacity())));
       header = DiffHeader.read(first.flip());
       if (header.format() != DiffHeader.Format.INDEXED)
-        throw new MalformedDiffException("it is a sorted wdiff, expected an indexed one");
+        throw new MalformedDiffException("expected an indexed wdiff, but found a sorted one");
       end = superOf(fileBytes);
     } catch (MalformedDiffException e) {
       file.close();
@@ -88,7 +87,7 @@ public final class IndexedDiffReader implements DiffSource {
     int least = DiffHeader.SIZE_BYTES + IndexSuper.SIZE_BYTES;
     if (fileBytes < least)
       throw new MalformedDiffException(
-          "it has %d bytes, at least %d are expected".formatted(fileBytes, least));
+          "it has %d bytes; expected at least %d".formatted(fileBytes, least));
     ByteBuffer last = ByteBuffer.allocateDirect(IndexSuper.SIZE_BYTES);
     fill(fileBytes - IndexSuper.SIZE_BYTES, last);
     return IndexSuper.read(last.flip(), fileBytes);
@@ -128,7 +127,7 @@ public final class IndexedDiffReader implements DiffSource {
     if (record.offsetSectors() < endSectors)
       throw malformed(
           at,
-          "a record for sector %d, the one before it reaches to %d"
+          "a record starts at sector %d, but the previous record extends to sector %d"
               .formatted(record.offsetSectors(), endSectors));
     endSectors = record.endSectors();
     if (record.kind() != Kind.NORMAL)
@@ -139,9 +138,9 @@ public final class IndexedDiffReader implements DiffSource {
     if (shown.fileOffset() > end.indexOffset() - shown.dataBytes())
       throw malformed(
           at,
-          "a payload of %d bytes at byte %d, the index begins at %d"
+          "a payload of %d bytes at byte %d extends into the index, which begins at %d"
               .formatted(shown.dataBytes(), shown.fileOffset(), end.indexOffset()));
-    // The payload's address on the volume is known only if the record uses all of it.
+    // The payload's address on the volume is known only if the record uses the whole payload.
     DiffRecord payload = shown.payload(0);
     if (payload.sectors() == record.sectors()) payload = shown.payload(record.offsetSectors());
     return Optional.of(
@@ -156,7 +155,7 @@ public final class IndexedDiffReader implements DiffSource {
   @Override
   public ByteBuffer stored() throws IOException {
     if (record == null || record.kind() != Kind.NORMAL)
-      throw new IllegalStateException("no payload of " + record);
+      throw new IllegalStateException("no payload is available for " + record);
     Shown shown = record.data();
     if (stored.capacity() < shown.dataBytes())
       stored = ByteBuffer.allocateDirect(shown.dataBytes());
@@ -165,7 +164,7 @@ public final class IndexedDiffReader implements DiffSource {
     if (!shown.payload(0).matches(bytes))
       throw malformed(
           shown.fileOffset(),
-          "the payload for sector %d has checksum %08x, its record says %08x"
+          "the payload for sector %d has checksum %08x, but its record says %08x"
               .formatted(record.offsetSectors(), WalbChecksum.of(bytes, 0), shown.checksum()));
     return bytes;
   }
@@ -188,7 +187,7 @@ public final class IndexedDiffReader implements DiffSource {
     unpackedInAll += payload.record().rawBytes();
     if (unpackedInAll / UNPACKED_PER_BYTE_MAX > file.size())
       throw malformed(
-          position(), "its index asks for the same payloads again and again: it is not read on");
+          position(), "its index refers to the same payloads too many times; reading stopped");
     ByteBuffer room = ByteBuffer.allocateDirect(payload.record().rawBytes());
     try {
       codecs.unpack(payload.record(), bytes, room);
@@ -209,7 +208,8 @@ public final class IndexedDiffReader implements DiffSource {
     file.position(offset);
     while (into.hasRemaining())
       if (file.read(into) < 0)
-        throw new MalformedDiffException("%s: it became shorter while it was read".formatted(name));
+        throw new MalformedDiffException(
+            "%s: the file was truncated while it was being read".formatted(name));
   }
 
   private MalformedDiffException malformed(long at, String found) {

@@ -17,7 +17,7 @@ import java.nio.channels.SeekableByteChannel;
 /**
  * Writes an indexed wdiff, for walb's proxies: first the payloads, then the index. The index grows
  * with the file, so it is first collected in a temporary file. In the index, an extent is split as
- * in walb: into lengths that are powers of two, at addresses that are multiples of them.
+ * in walb: each piece's length is a power of two, and its address is a multiple of that length.
  */
 public final class IndexedDiffWriter implements DiffWriter {
   private static final int BUFFER_BYTES = 128 << 10;
@@ -79,7 +79,7 @@ public final class IndexedDiffWriter implements DiffWriter {
   private void advance(long offsetSectors, long sectors) {
     if (offsetSectors < endSectors)
       throw new IllegalArgumentException(
-          "a stretch from sector %d behind one that reaches to %d"
+          "a range starts at sector %d, but the previous range extends to sector %d"
               .formatted(offsetSectors, endSectors));
     endSectors = offsetSectors + sectors;
     ios++;
@@ -127,9 +127,7 @@ public final class IndexedDiffWriter implements DiffWriter {
     }
   }
 
-  /**
-   * The largest power of two that divides the address and does not exceed the rest of the extent.
-   */
+  /** The largest power of two that divides the address and fits in the rest of the extent. */
   private static int pieceAt(long sector, long sectorsLeft) {
     long longest = Math.min(Long.highestOneBit(sectorsLeft), DiffRecord.WRITTEN_SECTORS_MAX);
     return (int) (sector == 0 ? longest : Math.min(Long.lowestOneBit(sector), longest));

@@ -6,7 +6,7 @@ import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 import net.jpountz.lz4.LZ4SafeDecompressor;
 
-/** Raw lz4 blocks, without a frame and without their length. */
+/** Raw lz4 blocks, without a frame or a length prefix. */
 final class Lz4Codec implements Codec {
   private final LZ4Compressor packing;
   private final LZ4SafeDecompressor unpacking;

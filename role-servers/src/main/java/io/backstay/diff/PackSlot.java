@@ -11,14 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A pack that is being made. Its end depends only on the size before compression. So several packs
- * can be compressed in parallel, and the file is always the same.
+ * A pack under construction. Pack boundaries depend only on the uncompressed size, so several packs
+ * can be compressed in parallel and the output is still deterministic.
  */
 final class PackSlot implements AutoCloseable {
-  /**
-   * Size of the uncompressed data after which the next pack begins. Walb's packs may have 32 MiB of
-   * compressed data.
-   */
+  /** A new pack starts at this uncompressed size. Walb allows up to 32 MiB, compressed. */
   static final int RAW_BYTES = 2 << 20;
 
   /** Memory for a header, an almost full body and one more record. */
@@ -38,13 +35,13 @@ final class PackSlot implements AutoCloseable {
   private long firstSector;
   private int rawBytes;
 
-  /** A part that becomes one record. */
+  /** A piece of input that becomes one record. */
   sealed interface Part {
     long offsetSectors();
 
     int rawBytes();
 
-    /** Data to be compressed. There are none for zeroes. */
+    /** Data to be compressed. Zero extents have no data. */
     record Raw(long offsetSectors, int sectors, Kind kind, ByteBuffer data) implements Part {
       @Override
       public int rawBytes() {
@@ -52,7 +49,7 @@ final class PackSlot implements AutoCloseable {
       }
     }
 
-    /** A record with the stored payload of another wdiff. */
+    /** A record whose stored payload is copied from another wdiff. */
     record Stored(DiffRecord record, ByteBuffer payload) implements Part {
       @Override
       public long offsetSectors() {
@@ -66,7 +63,7 @@ final class PackSlot implements AutoCloseable {
     }
   }
 
-  /** Uses its own memory, which grows if necessary. */
+  /** Allocates its own buffer, which grows as needed. */
   PackSlot(Compression compression) {
     this(compression, ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES));
   }
@@ -80,7 +77,7 @@ final class PackSlot implements AutoCloseable {
     return records.isEmpty() && parts.isEmpty();
   }
 
-  /** Whether this number of bytes does not fit into the pack any more. */
+  /** Whether the pack is too full to take this many more bytes. */
   boolean isFullBefore(int moreRawBytes) {
     return !isEmpty() && moreRawBytes > DiffPack.BODY_BYTES_MAX - rawBytes;
   }
@@ -89,18 +86,17 @@ final class PackSlot implements AutoCloseable {
     return records.size() + parts.size() == DiffPack.RECORDS_MAX || rawBytes >= RAW_BYTES;
   }
 
-  /** Address of the first record. */
   long firstSector() {
     return firstSector;
   }
 
-  /** Adds the next part to the pack at once. */
+  /** Adds the next part to the pack immediately. */
   void put(Part part) {
     count(part);
     encode(part);
   }
 
-  /** Adds the next part with a copy of its data, which are compressed in {@link #encode()}. */
+  /** Adds the next part with a copy of its data, which is compressed in {@link #encode()}. */
   void putLater(Part part) {
     count(part);
     parts.add(
@@ -122,7 +118,7 @@ final class PackSlot implements AutoCloseable {
     rawBytes += part.rawBytes();
   }
 
-  /** Compresses all waiting parts and makes the header. Then the pack can be written. */
+  /** Compresses all pending parts and builds the header, so that the pack can be written. */
   void encode() {
     for (Part part : parts) encode(part);
     parts.clear();
@@ -131,12 +127,11 @@ final class PackSlot implements AutoCloseable {
     pack.flip();
   }
 
-  /** The complete pack. */
   ByteBuffer encoded() {
     return pack.duplicate();
   }
 
-  /** Begins the next pack. */
+  /** Starts the next pack. */
   void clear() {
     pack.clear().position(DiffPack.HEADER_BYTES);
     copies.clear();
@@ -181,7 +176,7 @@ final class PackSlot implements AutoCloseable {
   private ByteBuffer copied(ByteBuffer bytes) {
     int at = copies.position();
     if (copies.remaining() < bytes.remaining()) {
-      // Earlier copies keep a reference to the old buffer.
+      // Data copied earlier stays valid, because its slices still refer to the old buffer.
       copies = ByteBuffer.allocateDirect(Math.max(RAW_BYTES, bytes.remaining()));
       at = 0;
     }

@@ -7,9 +7,9 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 
-/** Makes packs from parts, in their order. All implementations give the same packs. */
+/** Builds packs from parts, in order. All implementations produce the same packs. */
 sealed interface Packing extends AutoCloseable {
-  /** Gets each complete pack, in order. The pack's memory is reused afterwards. */
+  /** Receives each complete pack, in order. The pack's memory is reused afterwards. */
   interface Ready {
     void take(PackSlot pack) throws IOException;
   }
@@ -66,11 +66,10 @@ sealed interface Packing extends AutoCloseable {
     private final Deque<PackSlot> idle = new ArrayDeque<>();
     private PackSlot filling;
 
-    /** A pack that is being compressed. */
     private record Helped(PackSlot slot, BackgroundTask compressing) {}
 
     /**
-     * @param slots 2 or more: one of them is filled while the others are compressed
+     * @param slots at least two; one is filled while the others are compressed
      */
     Beside(Time time, List<PackSlot> slots) {
       if (slots.size() < 2) throw new IllegalArgumentException(slots.size() + " packs at a time");
@@ -114,7 +113,7 @@ sealed interface Packing extends AutoCloseable {
       while (!busy.isEmpty()) takeOldest(ready);
     }
 
-    /** Wait for the threads before their codecs are closed. */
+    /** Waits for the threads to exit before closing their codecs. */
     @Override
     public void close() {
       while (!busy.isEmpty()) {

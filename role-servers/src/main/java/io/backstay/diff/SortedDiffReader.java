@@ -18,10 +18,11 @@ import java.util.Optional;
 
 /**
  * Reads a sorted wdiff sequentially. It verifies everything: the header, each pack, the order of
- * all records, and each payload that is read. The wdiff ends with an end pack, after which no data
- * may follow, or with the end of the input.
+ * all records, and each payload that is read. The wdiff ends at an end pack or at the end of the
+ * input. No data may follow an end pack.
  *
- * <p>It keeps one pack's header and at most one payload in memory, both compressed and unpacked.
+ * <p>Memory holds one pack header and at most one payload, in both compressed and decompressed
+ * form.
  */
 public final class SortedDiffReader implements DiffSource {
   private final DiffInput in;
@@ -45,14 +46,14 @@ public final class SortedDiffReader implements DiffSource {
   /**
    * Reads the header.
    *
-   * @param in closed together with this, also if this call fails
+   * @param in closed when this object is closed, or if this call fails
    */
   public SortedDiffReader(DiffInput in) throws IOException {
     this.in = in;
     try {
       header = DiffHeader.read(in.take(DiffHeader.SIZE_BYTES));
       if (header.format() != DiffHeader.Format.SORTED)
-        throw new MalformedDiffException("it is an indexed wdiff, expected a sorted one");
+        throw new MalformedDiffException("expected a sorted wdiff, but found an indexed one");
     } catch (MalformedDiffException e) {
       in.close();
       throw new MalformedDiffException("%s: %s".formatted(in.name(), e.getMessage()));
@@ -72,7 +73,7 @@ public final class SortedDiffReader implements DiffSource {
     return header.uuid();
   }
 
-  /** Number of packs read so far, without the end pack. */
+  /** Number of packs read so far, not counting the end pack. */
   public int packs() {
     return packs;
   }
@@ -88,7 +89,7 @@ public final class SortedDiffReader implements DiffSource {
     record = records.next();
     if (record.offsetSectors() < endSectors)
       throw malformed(
-          "a record for sector %d, the one before it reaches to %d"
+          "a record starts at sector %d, but the previous record extends to sector %d"
               .formatted(record.offsetSectors(), endSectors));
     endSectors = record.endSectors();
     unpacked.forget();
@@ -135,11 +136,12 @@ public final class SortedDiffReader implements DiffSource {
       if (stored.remaining() < record.dataBytes()) throw cutOff();
       if (!record.matches(stored))
         throw malformed(
-            "the payload for sector %d has checksum %08x, its record says %08x"
+            "the payload for sector %d has checksum %08x, but its record says %08x"
                 .formatted(record.offsetSectors(), WalbChecksum.of(stored, 0), record.checksum()));
       payload = Payload.TAKEN;
     }
-    if (payload == Payload.PASSED) throw new IllegalStateException("no payload of " + record);
+    if (payload == Payload.PASSED)
+      throw new IllegalStateException("no payload is available for " + record);
     return stored.duplicate();
   }
 

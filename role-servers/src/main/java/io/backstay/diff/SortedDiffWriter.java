@@ -22,19 +22,19 @@ import java.util.Optional;
 /**
  * Writes a sorted wdiff sequentially, pack by pack, and computes the data for its sidecar. The same
  * input always gives the same bytes, with or without additional threads. It keeps one pack in
- * memory, about 3 MiB, or as many as the caller gives memory for. Not thread-safe.
+ * memory, about 3 MiB, or more if the caller supplies more memory. Not thread-safe.
  */
 public final class SortedDiffWriter implements DiffWriter {
-  /** Memory for each pack that is made in parallel. */
+  /** Memory needed for each pack that is being built. */
   public static final int MEMORY_BYTES = PackSlot.MEMORY_BYTES;
 
-  /** Data in a full pack before they are compressed. */
+  /** Uncompressed size of the data in a full pack. */
   public static final int PACK_BYTES = PackSlot.RAW_BYTES;
 
-  /** Longer extents without data are split into longer records. */
+  /** Extents without data that are longer than this are split into extra-large records. */
   private static final int LONG_SECTORS = 32 * DiffRecord.WRITTEN_SECTORS_MAX;
 
-  /** 1 GiB. So the diff stays small if a volume of many TiB is discarded at once. */
+  /** 1 GiB, so that the diff stays small when a volume of many TiB is discarded at once. */
   private static final int LONG_RECORD_SECTORS = 1 << 21;
 
   /** A sidecar must fit into one message, together with its cuts. */
@@ -58,9 +58,9 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   /**
-   * As above, in the caller's memory.
+   * As above, but uses the caller's memory.
    *
-   * @param memory direct, at least {@link #MEMORY_BYTES}
+   * @param memory a direct buffer of at least {@link #MEMORY_BYTES}
    */
   public SortedDiffWriter(
       DiffOutput out, SessionUuid uuid, Compression compression, ByteBuffer memory)
@@ -69,10 +69,11 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   /**
-   * Compresses in its own threads. There is one thread less than packs in memory. Writes the file's
-   * header.
+   * Compresses in background threads, using one thread fewer than there are buffers. Writes the
+   * file's header.
    *
-   * @param memory for each of these packs, at least two: direct, at least {@link #MEMORY_BYTES}
+   * @param memory one direct buffer of at least {@link #MEMORY_BYTES} per pack; at least two
+   *     buffers
    */
   public SortedDiffWriter(
       DiffOutput out, SessionUuid uuid, Compression compression, Time time, List<ByteBuffer> memory)
@@ -86,15 +87,15 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   /**
-   * Continues a file that another writer wrote up to a {@link #flush}. All existing data are read
-   * and compared with their checksums.
+   * Resumes a file that another writer left after a {@link #flush}. All existing data is read and
+   * verified.
    *
-   * @param out is positioned after the existing data
+   * @param out positioned after the existing data
    * @param written exactly the existing data; closed when this returns
-   * @throws io.backstay.wdiff.MalformedDiffException if they are damaged
+   * @throws io.backstay.wdiff.MalformedDiffException if the existing data is damaged
    */
-  public static SortedDiffWriter goOn(DiffOutput out, BlockDevice written, Compression compression)
-      throws IOException {
+  public static SortedDiffWriter resume(
+      DiffOutput out, BlockDevice written, Compression compression) throws IOException {
     SortedDiffWriter writer =
         new SortedDiffWriter(out, compression, new Packing.Alone(new PackSlot(compression)));
     writer.allowTable(LISTED_BYTES_MAX);
@@ -180,15 +181,15 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   private void advance(long offsetSectors, int sectors) {
-    if (finished) throw new IllegalStateException("the wdiff was finished already");
+    if (finished) throw new IllegalStateException("the wdiff is already finished");
     if (offsetSectors < endSectors)
       throw new IllegalArgumentException(
-          "a record for sector %d behind one that reaches to %d"
+          "a record starts at sector %d, but the previous record extends to sector %d"
               .formatted(offsetSectors, endSectors));
     endSectors = offsetSectors + sectors;
   }
 
-  /** Ends the current pack, so that all added data are written. More may follow. */
+  /** Ends the current pack, so that all added data is written. More may follow. */
   public void flush() throws IOException {
     packing.finish(this::write);
   }
@@ -204,18 +205,19 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   /**
-   * Lets the wdiff grow to any size, in constant memory. The caller must end with {@link
+   * Lets the wdiff grow to any size, in constant memory. The caller must then call {@link
    * #finish(DiffDraft)}.
    *
-   * @param bytesMax if the sidecar would need more for checksums and packs, the wdiff gets a table
+   * @param bytesMax size limit for the sidecar's checksums and packs; above it, the checksums go
+   *     into a table in the wdiff
    */
   public void allowTable(long bytesMax) {
     listedBytesMax = bytesMax;
   }
 
   /**
-   * Ends the wdiff, and appends the table of its checksums if it needs one. For this, the wdiff is
-   * read again, and compared with what was written.
+   * Ends the wdiff, and appends the table of its checksums if it needs one. To build the table, the
+   * wdiff is read back and compared with what was written.
    *
    * @param draft the output of this writer
    */
@@ -237,7 +239,7 @@ public final class SortedDiffWriter implements DiffWriter {
       }
     }
     if (!written.checksums().equals(checksums()))
-      throw new IOException("a new wdiff does not read back as it was written");
+      throw new IOException("read-back verification of a new wdiff failed");
     table = Optional.of(new DiffSidecar.Table(checksums.bytes(), packCount));
   }
 
@@ -256,12 +258,12 @@ public final class SortedDiffWriter implements DiffWriter {
     return checksums.bytes() + table.map(_ -> checksums.ofTable().orElseThrow().bytes()).orElse(0L);
   }
 
-  /** First address of each written pack, in sectors, in the format of a sidecar. */
+  /** First address of each written pack, in sectors, in sidecar format. */
   public Bytes packs() {
     return firstSectors.toBytes();
   }
 
-  /** CRC32C of each 64 KiB written, in the format of a sidecar. */
+  /** The CRC32C of each 64 KiB block written so far, in sidecar format. */
   public Bytes checksums() {
     return checksums.ofTable().orElse(checksums).checksums();
   }

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
-/** A stored wdiff, compared with its sidecar block by block. */
+/** A stored wdiff, verified against its sidecar block by block. */
 final class StoredSource implements DiffInput.Source {
   private static final int WINDOW_BYTES = 2 * Payload.CHECKSUM_BLOCK;
 
@@ -20,7 +20,7 @@ final class StoredSource implements DiffInput.Source {
   private long offset;
 
   /**
-   * @throws CorruptDiffException if the length of the file differs from that in its sidecar
+   * @throws CorruptDiffException if the file's length does not match its sidecar
    */
   StoredSource(String name, BlockDevice device, DiffSidecar sidecar) throws IOException {
     this.name = name;
@@ -29,7 +29,8 @@ final class StoredSource implements DiffInput.Source {
     this.checksums = new DiffChecksums(sidecar);
     if (device.sizeBytes() != fileBytes)
       throw new CorruptDiffException(
-          "%s has %d bytes, its sidecar says %d".formatted(name, device.sizeBytes(), fileBytes));
+          "%s has %d bytes, but its sidecar says %d"
+              .formatted(name, device.sizeBytes(), fileBytes));
   }
 
   ByteBuffer window() {
@@ -50,7 +51,7 @@ final class StoredSource implements DiffInput.Source {
       int expected = checksums.of(block, device::read);
       if ((int) crc.getValue() != expected)
         throw new CorruptDiffException(
-            "%s: %d bytes at %d have CRC32C %08x, its sidecar says %08x"
+            "%s: %d bytes at offset %d have CRC32C %08x, but the sidecar says %08x"
                 .formatted(name, length, offset + from, (int) crc.getValue(), expected));
     }
     offset += window.limit();

@@ -4,14 +4,13 @@ import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.MalformedDiffException;
 import java.nio.ByteBuffer;
 
-/** Keeps the last unpacked payload, so that it is unpacked only once for all of its parts. */
+/** Caches the last decompressed payload, so that it is decompressed once for all its parts. */
 final class UnpackedCache {
   private static final int FIRST_BYTES = 64 << 10;
 
   private ByteBuffer room = ByteBuffer.allocateDirect(0);
   private boolean filled;
 
-  /** Returns the unpacked data of this payload, and keeps them. */
   ByteBuffer of(String name, Codecs codecs, DiffRecord record, ByteBuffer stored)
       throws MalformedDiffException {
     if (!filled) {

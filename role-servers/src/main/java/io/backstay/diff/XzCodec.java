@@ -12,7 +12,7 @@ import org.tukaani.xz.XZOutputStream;
 
 /** The format that walb calls lzma: a complete xz container with CRC64. */
 final class XzCodec implements Codec {
-  /** The level that walb uses for its level 0. */
+  /** The xz level that corresponds to walb's level 0. */
   private static final int LEVEL_DEFAULT = 6;
 
   /** The memory limit of walb's decoder. */
@@ -38,10 +38,7 @@ final class XzCodec implements Codec {
     return out.size();
   }
 
-  /**
-   * The dictionary is not larger than the data, because that would only use more memory in the
-   * decoder.
-   */
+  /** Limits the dictionary to the data size, as a larger one would only waste decoder memory. */
   private LZMA2Options options(int bytes) throws UnsupportedOptionsException {
     LZMA2Options options = new LZMA2Options(level);
     int enough = Math.max(bytes, LZMA2Options.DICT_SIZE_MIN);

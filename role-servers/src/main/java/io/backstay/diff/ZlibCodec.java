@@ -31,11 +31,11 @@ final class ZlibCodec implements Codec {
     unpacking.setInput(stored);
     try {
       int bytes = unpacking.inflate(into);
-      // The end of the stream, with its checksum, may follow after the last byte of data.
+      // The stream trailer, including the checksum, may still follow the last data byte.
       if (!unpacking.finished()) unpacking.inflate(ByteBuffer.allocate(1));
       if (!unpacking.finished() || stored.hasRemaining())
         throw new UnreadableException(
-            "the stream does not end behind %d bytes of data".formatted(bytes));
+            "the stream does not end after %d bytes of data".formatted(bytes));
       return bytes;
     } catch (DataFormatException e) {
       throw new UnreadableException(String.valueOf(e.getMessage()));

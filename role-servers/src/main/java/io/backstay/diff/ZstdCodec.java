@@ -5,9 +5,9 @@ import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
 import java.nio.ByteBuffer;
 
-/** One zstd frame with its length, but without its own checksum. */
+/** One zstd frame that includes its length but no checksum. */
 final class ZstdCodec implements Codec {
-  /** The level that walb uses for its level 0. */
+  /** The xz level that corresponds to walb's level 0. */
   private static final int LEVEL_DEFAULT = 1;
 
   private final ZstdCompressCtx packing = new ZstdCompressCtx();

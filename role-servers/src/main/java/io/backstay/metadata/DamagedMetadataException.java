@@ -2,7 +2,7 @@ package io.backstay.metadata;
 
 import java.io.IOException;
 
-/** A metadata file is damaged. Another read would not help. */
+/** A metadata file is damaged. Retrying the read will not help. */
 public final class DamagedMetadataException extends IOException {
   private static final long serialVersionUID = 1L;
 

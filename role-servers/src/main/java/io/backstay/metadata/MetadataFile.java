@@ -50,12 +50,13 @@ public final class MetadataFile<T> {
     int length = content.length - end - 1;
     if (length != Integer.parseInt(line.group(2))) {
       throw damaged(
-          "it has %d bytes after its first line, which says %s".formatted(length, line.group(2)));
+          "it has %d bytes after its first line, but that line says %s"
+              .formatted(length, line.group(2)));
     }
     String checksum = checksum(content, end + 1, length);
     if (!checksum.equals(line.group(1))) {
       throw damaged(
-          "its checksum is %s, its first line says %s".formatted(checksum, line.group(1)));
+          "its checksum is %s, but its first line says %s".formatted(checksum, line.group(1)));
     }
     try {
       return Optional.of(Cbor.json().readValue(content, end + 1, length, type));
@@ -67,13 +68,13 @@ public final class MetadataFile<T> {
   private IOException unlikeOurs(String firstLine) {
     return OTHER_VERSION.matcher(firstLine).lookingAt()
         ? ofAnotherRelease("'%s'".formatted(firstLine))
-        : damaged("its first line is not one of Backstay's");
+        : damaged("its first line is not a Backstay header");
   }
 
-  /** The file is good, and the release that wrote it can read it. */
+  /** The file is intact, but only the release that wrote it can read it. */
   private IOException ofAnotherRelease(String found) {
     return new IOException(
-        "%s in %s was written by another release of Backstay: %s. Nothing was changed. Start that release"
+        "%s in %s was written by another release of Backstay: %s. Nothing was changed. Use the release that wrote the file"
             .formatted(name, directory.description(), found));
   }
 

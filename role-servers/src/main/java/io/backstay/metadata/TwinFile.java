@@ -10,11 +10,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A {@link MetadataFile} with a copy beside it: {@code NAME} and {@code NAME-copy}. If one of them
- * is damaged, the value is read from the other one, and the damaged file is written again.
+ * A {@link MetadataFile} with a copy in the same directory: {@code NAME} and {@code NAME-copy}. If
+ * one of them is damaged, the value is read from the other one, and the damaged file is rewritten.
  *
- * <p>The copy is renamed first. So it is never older than a value that was already used. A change
- * counts when the file itself has its name.
+ * <p>The copy is renamed first, so it is never older than a value that has been used. A change
+ * takes effect when the main file is renamed into place.
  */
 public final class TwinFile<T> {
   private static final Logger LOG = LoggerFactory.getLogger(TwinFile.class);
@@ -43,14 +43,16 @@ public final class TwinFile<T> {
   private record Found<T>(Optional<T> value, Optional<IOException> failure) {}
 
   /**
-   * Empty if neither file exists, or if both are damaged. Damaged files are kept under another
-   * name. Otherwise, both files are good when this returns.
+   * Returns the value, or empty if neither file exists or both are damaged. If both are damaged,
+   * they are kept under new names. If a value is returned, both files are intact.
    */
   public Optional<T> load() throws IOException {
     try {
       return loadWhole();
     } catch (DamagedMetadataException e) {
-      LOG.error("{}, nor its copy. Both are put aside and count as lost", e.getMessage());
+      LOG.error(
+          "{}; the file's copy is also unreadable. Both are quarantined and treated as lost",
+          e.getMessage());
       for (String file : names()) if (directory.has(file)) directory.rename(file, file + DAMAGED);
       directory.sync();
       return Optional.empty();
@@ -67,7 +69,7 @@ public final class TwinFile<T> {
     }
     if (first.value().equals(copy.value())) return value;
     LOG.warn(
-        "{} in {} and its copy were not the same, and are written again: {}",
+        "{} in {} differs from its copy; rewriting both: {}",
         name,
         directory.description(),
         first.failure().or(copy::failure).map(IOException::getMessage).orElse("a crash, or loss"));
@@ -83,7 +85,7 @@ public final class TwinFile<T> {
     }
   }
 
-  /** After a read error of the disk, the next try may succeed, so this does not count as damage. */
+  /** A disk read error does not count as damage, because a retry may succeed. */
   private static <T> void throwFailure(Found<T> first, Found<T> copy) throws IOException {
     List<IOException> failures =
         List.of(first, copy).stream().flatMap(one -> one.failure().stream()).toList();

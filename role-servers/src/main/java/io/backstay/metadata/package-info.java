@@ -1,2 +1,2 @@
-/** Small files that survive a crash and damage: each has a checksum and a copy. */
+/** Small files that survive crashes and corruption: each has a checksum and a copy. */
 package io.backstay.metadata;

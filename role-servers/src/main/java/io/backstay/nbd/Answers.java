@@ -30,9 +30,9 @@ final class Answers {
     context = to;
   }
 
-  // ---- without bytes of the volume
+  // ---- replies without volume data
 
-  /** Answers any request except a read or a query of extents. */
+  /** Sends the reply to any request other than a read or an extent query. */
   void result(long cookie, int errno) {
     if (errno == Export.DONE) simple(0, cookie);
     else failed(cookie, errno, "the volume could not execute the request");
@@ -73,43 +73,42 @@ final class Answers {
     out.writeLong(cookie).writeInt(bytes);
   }
 
-  // ---- with them
+  // ---- replies with volume data
 
-  /** Bytes of the header before the data. */
   int headBytes() {
     return structured ? NbdProtocol.CHUNK_BYTES + OFFSET_BYTES : NbdProtocol.SIMPLE_BYTES;
   }
 
-  /** Whether the answer is so large that it gets its own buffer. */
+  /** Whether the reply is large enough to need its own buffer. */
   boolean isLarge(int answerBytes) {
     return answerBytes > ReplyMemory.ANSWER_BYTES_MAX;
   }
 
-  /** Memory for an answer, after the writer index of the returned buffer. */
+  /** Returns a buffer with space for a reply after its writer index. */
   ByteBuf room(int answerBytes) {
     return isLarge(answerBytes)
         ? context.alloc().directBuffer(answerBytes)
         : memory.room(this, answerBytes);
   }
 
-  /** Reserves this memory for a later answer. */
+  /** Reserves this memory for a deferred reply. */
   ByteBuf keep(ByteBuf room, int answerBytes) {
     return isLarge(answerBytes) ? room.writerIndex(answerBytes) : memory.keep(answerBytes);
   }
 
-  /** Answers a read whose data are already in the buffer. */
+  /** Answers a read whose data is already in the buffer. */
   void read(Request request, ByteBuf room, int answerBytes) {
     int end = room.writerIndex() + answerBytes;
     writeReadHead(room, request);
     room.writerIndex(end);
     if (!isLarge(answerBytes)) return;
     writeLarge(room);
-    // So the client can process this answer during the next read, while the data are still in the
-    // processor's cache.
+    // Flush now, while the data is still in the CPU cache, so that the client can process this
+    // reply during the next read.
     flush();
   }
 
-  /** The same for memory that {@link #keep} reserved. */
+  /** Answers a read whose data is in memory reserved by {@link #keep}. */
   void read(Request request, ByteBuf kept) {
     int end = kept.writerIndex();
     writeReadHead(kept.writerIndex(0), request);
@@ -128,7 +127,7 @@ final class Answers {
     }
   }
 
-  /** The buffer counts until it is sent, because a few of them use up the available memory. */
+  /** Large buffers count against the limit until sent: just a few could exhaust memory. */
   private void writeLarge(ByteBuf answer) {
     int bytes = answer.readableBytes();
     memory.cut();
@@ -142,7 +141,7 @@ final class Answers {
     write(answer);
   }
 
-  /** Answers a request of any kind that the export had kept. */
+  /** Sends a deferred reply to any kind of request. */
   void late(Request request) {
     if (request.command == NbdProtocol.BLOCK_STATUS) {
       extents(request.cookie, request.error, request.extents);
@@ -156,7 +155,7 @@ final class Answers {
 
   // ---- sending
 
-  /** Adds the answers to the socket's queue. {@link ReplyMemory} uses this, too. */
+  /** Adds the replies to the socket's queue. Also used by {@link ReplyMemory}. */
   void write(ByteBuf answers) {
     unflushed = true;
     context.write(answers, context.voidPromise());

@@ -12,23 +12,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Requests of a connection that a newer connection must wait for, and whether they are done (rule
- * L8). Requests that arrive later do not count, so a busy client cannot keep others out.
+ * Tracks the requests of a connection that a newer connection must wait for (rule L8). Requests
+ * that arrive later do not count, so a busy client cannot lock others out.
  *
- * <p>A newer connection may pass a client that has stopped. If it then writes, no older write of
- * that client may follow: see {@link #isOvertaken}.
+ * <p>A newer connection may overtake a stalled client. Once the newer connection has written, older
+ * writes from the stalled client must not be executed: see {@link #isOvertaken}.
  *
- * <p>To be used only on the event loop of the export.
+ * <p>Use only on the export's event loop.
  */
 final class Backlog {
   private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
 
-  /**
-   * If fewer bytes are unread, the window of a TCP socket is open, so no data wait at the sender.
-   */
+  /** Below this many unread bytes, the TCP window is open, so the sender has no queued data. */
   private static final int OPEN_WINDOW_BYTES = 16 << 10;
 
-  /** More than the kernel can hold between two processes. */
+  /** More than the kernel can buffer between two processes. */
   private static final long HELD_BACK_BYTES_MAX = 64L << 20;
 
   private static final long UNKNOWN = Long.MAX_VALUE;
@@ -39,20 +37,17 @@ final class Backlog {
   private long receivedBytes;
   private long begunAt;
 
-  /** The position up to which data had arrived at one moment. */
+  /** Marks how much data had arrived at a given moment. */
   private static final class Mark {
     final Runnable done;
 
-    /** Number of bytes that the socket had returned at that moment. */
+    /** Number of bytes that had been read from the socket at that moment. */
     long socketBytes;
 
     final long socketBytesMax;
     int unreadBytes;
 
-    /**
-     * The same position among the requests. Unknown until the socket has returned all data before
-     * it.
-     */
+    /** The marked position in the request stream; unknown until reading gets that far. */
     long requestsEnd = UNKNOWN;
 
     boolean passed;
@@ -78,24 +73,22 @@ final class Backlog {
     socket = channel;
   }
 
-  /** Called with the number of request bytes from the socket. */
+  /** Called with the number of request bytes just read from the socket. */
   void received(int bytes) {
     receivedBytes += bytes;
   }
 
   /**
-   * Called when the next request begins: all earlier ones were handed over.
+   * Called when the next request starts, at which point all earlier requests have been passed to
+   * the export.
    *
-   * @param restBytes number of received bytes from its first byte on
+   * @param restBytes number of bytes received since the start of the new request
    */
   void requestBegins(int restBytes) {
     begunAt = receivedBytes - restBytes;
   }
 
-  /**
-   * Runs the task when all data that have arrived by now were handed over, or when the connection
-   * has ended.
-   */
+  /** Runs the task when the connection closes or all data received so far is processed. */
   void whenDone(Runnable done) {
     marks.add(new Mark(done, reads.bytes(), unreadBytes()));
     look();
@@ -111,7 +104,7 @@ final class Backlog {
     }
   }
 
-  /** Called after each batch: runs the tasks that can run now. */
+  /** Called after each batch to run the tasks that are ready. */
   void look() {
     if (marks.isEmpty()) return;
     List<Mark> reached = marks.stream().filter(this::isReached).toList();
@@ -127,16 +120,13 @@ final class Backlog {
     return begunAt >= mark.requestsEnd;
   }
 
-  /** Number of request bytes since the mark. With TLS, this is not known, so it returns 0. */
+  /** Number of request bytes since the mark. Returns 0 with TLS, where the number is unknown. */
   private long readSince(Mark mark) {
     boolean encrypted = socket.pipeline().get(SslHandler.class) != null;
     return encrypted ? 0 : reads.bytes() - mark.socketBytes;
   }
 
-  /**
-   * Whether some of the client's data may still wait at the sender, because the TCP socket was
-   * full.
-   */
+  /** Whether client data may still be waiting at the sender, because the TCP socket was full. */
   private boolean mayBeHeldBack(Mark mark) {
     return socket instanceof SocketChannel
         && mark.unreadBytes >= OPEN_WINDOW_BYTES
@@ -147,7 +137,7 @@ final class Backlog {
     if (!mark.passed) mark.done.run();
   }
 
-  /** Called when the client has stopped: runs all waiting tasks. */
+  /** Called when the client has stalled: runs all waiting tasks. */
   void pass() {
     for (Mark mark : List.copyOf(marks)) {
       if (mark.passed) continue;
@@ -156,7 +146,7 @@ final class Backlog {
     }
   }
 
-  /** Called when a newer connection begins to write. */
+  /** Called when a newer connection starts writing. */
   void overtake() {
     for (Mark mark : marks) mark.overtaken |= mark.passed;
   }

@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-/** A client broke the protocol. Its connection is closed with this reason. */
+/** A client violated the protocol. Its connection is closed with this reason. */
 final class BadClientException extends Exception {
   private static final long serialVersionUID = 1;
 

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.net.SocketAddress;
 import java.util.BitSet;
 
-/** The ranges of 1 MiB that a dirty bitmap of QEMU marks as changed, read over NBD. */
+/** The 1 MiB ranges that a QEMU dirty bitmap marks as changed, read over NBD. */
 public final class ChangedRanges implements FrozenDisk.Changes {
   private static final int RANGE_BYTES = 1 << 20;
   private static final long STATUS_BYTES_MAX = 1 << 30;
@@ -46,7 +46,7 @@ public final class ChangedRanges implements FrozenDisk.Changes {
           (int) (extent.offset() / RANGE_BYTES), (int) ((extent.end() - 1) / RANGE_BYTES) + 1);
   }
 
-  /** Whether the last block is marked. This is always so if the disk still has the same size. */
+  /** Whether the last block is marked as changed. It always is, unless the disk was resized. */
   public boolean isSealed() {
     return endsWithChange;
   }

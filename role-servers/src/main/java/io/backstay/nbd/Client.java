@@ -7,9 +7,9 @@ import java.util.Optional;
  * The client at the other end of an NBD connection.
  *
  * @param name for messages
- * @param near on this machine: if the client dies, all its data have already arrived, and if this
- *     machine loses power, the client ends, too (rules L1, L8)
- * @param subject from its certificate; empty without TLS
+ * @param near whether the client is on this host: if such a client dies, all its data has already
+ *     arrived, and if the host loses power, the client dies too (rules L1, L8)
+ * @param subject the subject of the client's certificate; empty without TLS
  */
 record Client(String name, boolean near, Optional<Subject> subject) {
   Client with(Subject authenticated) {

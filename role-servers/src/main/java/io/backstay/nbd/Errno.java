@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-/** The error codes of NBD that an {@link Export} may return. */
+/** The NBD error codes that an {@link Export} may return. */
 public final class Errno {
   private Errno() {}
 

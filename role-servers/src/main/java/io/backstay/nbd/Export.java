@@ -5,26 +5,26 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A volume as the NBD server sees it. The server calls it only on the one event loop of the export
- * (rule L8), in the order in which the requests were read from their connections, with ranges that
- * are not empty, lie inside the volume and are multiples of {@link #blockBytesMin()}. Other threads
- * may ask for its properties (name, size and so on). No method blocks.
+ * A volume as the NBD server sees it. The server calls it only on the export's event loop (rule
+ * L8), in the order in which the requests were read from their connections. Ranges are never empty,
+ * lie inside the volume and are multiples of {@link #blockBytesMin()}. Other threads may read its
+ * properties (name, size and so on). No method blocks.
  *
- * <p>If a request can be answered at once, the method returns {@link #DONE} or an errno of NBD.
+ * <p>If a request can be answered immediately, the method returns {@link #DONE} or an NBD errno.
  * Otherwise, it returns {@link #LATER} and calls {@code answer} exactly once, from any thread.
  * Until then, the buffers belong to the export.
  */
 public interface Export {
-  /** Answered: no error. */
+  /** The request completed without error. */
   int DONE = 0;
 
-  /** The answer comes later. */
+  /** The request completes later. */
   int LATER = -1;
 
-  /** Receives a later answer. Called once, from any thread. */
+  /** Receives a deferred reply. Called once, from any thread. */
   interface Answer {
     /**
-     * @param error 0 or an errno of NBD
+     * @param error 0 or an NBD errno
      */
     void done(int error);
   }
@@ -32,8 +32,8 @@ public interface Export {
   /** Receives the extents of a range, in order and without gaps, from one thread at a time. */
   interface Extents {
     /**
-     * @param zero whether it reads as zeroes
-     * @param hole whether no space is allocated for it
+     * @param zero whether the extent reads as zeroes
+     * @param hole whether the extent is unallocated
      */
     void add(long lengthBytes, boolean hole, boolean zero);
   }
@@ -41,14 +41,14 @@ public interface Export {
   String name();
 
   /**
-   * Distinguishes the volume from others with the same name, also in the certificates of its
-   * clients (rule U8). Empty for an export that is not a volume: only operators may use it.
+   * Distinguishes the volume from others with the same name. Client certificates contain this value
+   * (rule U8). Empty if the export is not a volume; only operators may use such an export.
    */
   default Optional<Long> born() {
     return Optional.empty();
   }
 
-  /** In words for people. */
+  /** A human-readable description. */
   String description();
 
   /** A multiple of {@link #blockBytesMin()}. It may grow while clients are connected (rule L9). */
@@ -63,15 +63,13 @@ public interface Export {
   int read(long offset, ByteBuffer into, Answer answer);
 
   /**
-   * Writes the remaining bytes of the buffers, in order. When this is done, each later read returns
-   * the data, and they survive the death of the process (rule L1). With {@code durable}, they also
-   * survive a loss of power.
+   * Writes the remaining bytes of the buffers, in order. On completion, all later reads return the
+   * data, and it survives a process crash (rule L1). With {@code durable}, it also survives a power
+   * loss.
    */
   int write(long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer);
 
-  /**
-   * When this is done, all requests that were done before the call are durable, on any connection.
-   */
+  /** Makes all previously completed requests durable, on all connections. */
   int flush(Answer answer);
 
   /** From now on, the range reads as zeroes. Its space may be freed (rule L7). */
@@ -93,14 +91,14 @@ public interface Export {
       Answer answer);
 
   /**
-   * Called once per batch, after all received requests were handed over. So the export can wake its
-   * other threads once, and not for each request.
+   * Called once per batch, after all received requests have been passed to the export, so that the
+   * export can wake its other threads once per batch rather than per request.
    */
   default void caughtUp() {}
 
   /**
-   * Adds the known extents of the range, all of them before the answer. They may end before the
-   * range does. If none is added, the range is one extent of data.
+   * Adds the range's known extents, then replies. The extents may cover only the start of the
+   * range. If none is added, the range is reported as one data extent.
    */
   int extents(long offset, long lengthBytes, Extents into, Answer answer);
 }

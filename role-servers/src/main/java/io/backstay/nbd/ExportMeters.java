@@ -16,22 +16,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * Metrics of the requests to one export: number, time, bytes and errors, by kind. Only the event
- * loop of the export writes them.
+ * Request metrics for one export: count, latency, bytes and errors, by kind. Only the event loop of
+ * the export writes them.
  *
- * <p>There may be more than 100,000 requests per second. So this does no lookups, allocations or
- * locks for a single request. It reads the clock once per batch, because the requests of one read
- * from the socket arrive together and are answered together.
+ * <p>There may be more than 100,000 requests per second, so this class does no lookups, allocation
+ * or locking per request. It reads the clock once per batch, because the requests in one socket
+ * read arrive together and are answered together.
  */
 final class ExportMeters {
-  /** The kinds of requests in the metrics. */
+
   enum Kind {
     READ,
     WRITE,
     FLUSH,
     TRIM,
     ZEROES,
-    /** Queries of extents, and requests to read ahead. */
+    /** Extent queries and read-ahead requests. */
     OTHER;
 
     private static final Kind[] ALL = values();
@@ -75,15 +75,12 @@ final class ExportMeters {
   private final Counter[] errors = new Counter[Kind.ALL.length];
   private final Counter refused;
 
-  /** By kind. Only the event loop writes it. */
+  /** Bytes transferred, by kind of request. Written only by the event loop. */
   private final AtomicLongArray bytes = new AtomicLongArray(Kind.ALL.length);
 
   private volatile int connections;
 
-  /**
-   * Number of requests in this batch that were answered at once, by kind, and the time of the first
-   * one.
-   */
+  /** Requests in this batch that were answered immediately: counts by kind, first arrival time. */
   private final int[] atOnce = new int[Kind.ALL.length];
 
   private int batch;
@@ -114,14 +111,14 @@ final class ExportMeters {
     requests[row] =
         registered(
             Timer.builder("backstay.nbd.requests")
-                .description("time from the complete request to its answer")
+                .description("time from receiving a complete request to sending the response")
                 .serviceLevelObjectives(BUCKETS)
                 .tags(tags)
                 .register(registry));
     errors[row] =
         registered(
             Counter.builder("backstay.nbd.errors")
-                .description("requests that failed in the volume")
+                .description("requests that the volume failed to execute")
                 .tags(tags)
                 .register(registry));
     if (!kind.movesBytes()) return;
@@ -138,7 +135,6 @@ final class ExportMeters {
     return meter;
   }
 
-  /** Removes the metrics of an export that is not served any more. */
   void unregister() {
     registered.forEach(registry::remove);
   }
@@ -149,7 +145,7 @@ final class ExportMeters {
 
   // ---- the steps of a request
 
-  /** Reads the clock. Called after a read from a socket, and when late answers arrive. */
+  /** Reads the clock. Called after a socket read and when deferred replies arrive. */
   void lookAtClock() {
     nowNanos = time.nanos();
   }
@@ -162,7 +158,7 @@ final class ExportMeters {
     refused.increment();
   }
 
-  /** Called if the answer is sent at the end of the batch. */
+  /** Called when the reply will be sent at the end of the batch. */
   void answeredAtOnce(Request request, int error) {
     Kind kind = Kind.of(request.command);
     if (batch++ == 0) batchNanos = request.askedNanos;
@@ -170,7 +166,7 @@ final class ExportMeters {
     outcome(kind, request, error);
   }
 
-  /** Called if the answer came from another thread and is sent now. */
+  /** Called when a deferred reply from another thread is sent. */
   void answeredLate(Request request) {
     Kind kind = Kind.of(request.command);
     requests[kind.ordinal()].record(nowNanos - request.askedNanos, TimeUnit.NANOSECONDS);
@@ -183,7 +179,7 @@ final class ExportMeters {
     else if (kind.movesBytes()) bytes.lazySet(row, bytes.getPlain(row) + request.lengthBytes);
   }
 
-  /** Called at the end of a batch, when its answers are sent. */
+  /** Called at the end of a batch, when its replies are sent. */
   void batchOver() {
     if (batch == 0) return;
     batch = 0;

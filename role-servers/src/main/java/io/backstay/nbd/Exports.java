@@ -5,14 +5,13 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Predicate;
 
-/** The exports of a server, by name. */
 final class Exports {
   private final ConcurrentSkipListMap<String, ServedExport> byName = new ConcurrentSkipListMap<>();
 
   void add(ServedExport served) {
     String name = served.export().name();
     if (byName.putIfAbsent(name, served) != null) {
-      throw new IllegalStateException("an export %s is served already".formatted(name));
+      throw new IllegalStateException("export %s is already being served".formatted(name));
     }
   }
 
@@ -28,7 +27,7 @@ final class Exports {
     return all().stream().filter(served -> shown.test(served.export())).toList();
   }
 
-  /** An empty name means the only export, if there is just one. */
+  /** If the server has exactly one export, an empty name selects it. */
   Optional<ServedExport> find(String name, Predicate<Export> shown) {
     if (!name.isEmpty()) {
       return Optional.ofNullable(byName.get(name)).filter(found -> shown.test(found.export()));

@@ -3,17 +3,14 @@ package io.backstay.nbd;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 
-/**
- * The extents of one answer. Neighbours of the same kind are joined, and cut to the requested
- * range.
- */
+/** One reply's extents, clipped to the requested range. Merges neighbours of the same kind. */
 final class ExtentList implements Export.Extents {
-  /** The rest is left out, and the client asks again for it. */
+  /** Extents beyond this limit are omitted; the client requests them separately. */
   private static final int EXTENTS_MAX = 4096;
 
   private static final int EXTENT_BYTES = 8;
 
-  /** Most ranges have few extents, and a list needs memory until it is answered. */
+  /** Start small: most ranges have few extents, and a list is held until the reply is sent. */
   private static final int EXTENTS_FIRST = 16;
 
   private final int extentsMax;
@@ -42,7 +39,7 @@ final class ExtentList implements Export.Extents {
     } else if (count < extentsMax) {
       append(length, kind);
     } else {
-      // An answer may not have gaps, so later extents must be left out, too.
+      // A reply must not have gaps, so later extents must be omitted too.
       bytesLeft = 0;
       return;
     }

@@ -29,8 +29,8 @@ final class InFlight {
   }
 
   /**
-   * Whether a connection in the middle of a write may receive more of it. At the limit, one
-   * connection may continue. Otherwise, many incomplete writes could wait for each other for ever.
+   * Whether a connection may receive the rest of a partly received write. One connection may always
+   * do so, even at the limit; otherwise, many incomplete writes could deadlock.
    */
   boolean mayFinish(Transmission connection) {
     return !full() || overdrawn.get() == connection || overdrawn.compareAndSet(null, connection);
@@ -49,13 +49,13 @@ final class InFlight {
     return bytes.get();
   }
 
-  /** Runs the task when there may be room, possibly at once on this thread. */
+  /** Runs the task when memory may be available, possibly immediately on this thread. */
   void whenNotFull(Runnable wake) {
     waiting.add(wake);
     if (!full()) wakeAll();
   }
 
-  /** The same for a connection with an incomplete write. */
+  /** Like {@link #whenNotFull}, for a connection with an incomplete write. */
   void whenMayFinish(Runnable wake) {
     waiting.add(wake);
     if (!full() || overdrawn.get() == null) wakeAll();

@@ -5,22 +5,18 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
 import java.time.Duration;
 
-/**
- * Flow control of one connection: the socket is not read while too many requests wait for an
- * answer.
- */
+/** Flow control for one connection: stops reading while too many requests await a reply. */
 final class Intake {
-  /** New connections do not wait longer than this for a stopped client. */
+  /** New connections do not wait longer than this for a stalled client. */
   private static final long PASSED_NANOS = Duration.ofSeconds(2).toNanos();
 
-  /**
-   * A stopped client is disconnected after this time, if others wait for the memory that it uses.
-   */
+  /** Time after which a stalled client is disconnected if others need the memory it holds. */
   private static final long STALLED_NANOS_MAX = Duration.ofSeconds(5).toNanos();
 
   /**
-   * A client that others wait for must complete a request or read its answers in this time.
-   * Otherwise, one that sends a byte now and then could stop the clients of all other volumes.
+   * Time limit for a client to finish sending a request or reading its replies, if other clients
+   * are waiting for memory. Otherwise, one slow client could block the clients of all other
+   * volumes.
    */
   private static final long SLOW_NANOS_MAX = Duration.ofSeconds(30).toNanos();
 
@@ -39,7 +35,7 @@ final class Intake {
   private boolean middle;
   private long progressNanos;
 
-  /** When the client began what it has not completed yet. */
+  /** When the client began to send its current request, or to read its replies. */
   private long begunNanos;
 
   private long unsentBytesSeen;
@@ -70,9 +66,9 @@ final class Intake {
     backlog.begin(channel);
   }
 
-  // ---- what is in flight
+  // ---- requests in flight
 
-  /** The export keeps the request and its memory until it answers. */
+  /** Called when the export defers its reply. The request holds its memory until then. */
   void kept(Request request) {
     keptRequests++;
     boolean carries = request.command == NbdProtocol.READ || request.command == NbdProtocol.WRITE;
@@ -105,11 +101,11 @@ final class Intake {
     return keptRequests == 0;
   }
 
-  // ---- reading on
+  // ---- reading
 
   /**
-   * Called after each received part. Stops reading in the middle of a batch if necessary. The end
-   * of the batch decides whether to continue.
+   * Called after each received part. Stops reading in the middle of a batch if necessary. Whether
+   * to resume is decided at the end of the batch.
    *
    * @param writing the write whose payload is not complete, or null
    * @param inTheMiddle whether a request is incomplete
@@ -130,7 +126,7 @@ final class Intake {
     socket.config().setAutoRead(!wait);
   }
 
-  /** Continues or stops reading from the socket. */
+  /** Resumes or pauses reading from the socket. */
   void decide() {
     boolean wait = mustWait();
     if (!wait && connection.holds()) {
@@ -140,20 +136,18 @@ final class Intake {
     if (wait != paused) pause(wait);
   }
 
-  /**
-   * Not called directly by {@link #decide}, because many such requests would cause deep recursion.
-   */
+  /** Runs as a separate task, because direct calls from {@link #decide} could recurse deeply. */
   private void takeWhatIsHeld() {
     if (taking) return;
     taking = true;
     loop.events()
         .execute(() -> {
           taking = false;
-          connection.goOn();
+          connection.resume();
         });
   }
 
-  /** Whether no further request may begin. */
+  /** Whether a limit prevents the next request from starting. */
   boolean full() {
     return keptTooMuch() || !socket.isWritable() || inFlight.full();
   }
@@ -164,16 +158,16 @@ final class Intake {
 
   private boolean mustWait() {
     if (keptTooMuch() || unsent()) return true;
-    // If the client waits for answers, they will free the memory that it needs.
+    // No need to exceed the limit if replies are pending: they will free memory.
     boolean mayOverdraw = middle && nothingKept();
     boolean room = mayOverdraw ? inFlight.mayFinish(connection) : !inFlight.full();
     return !room && waitForOthers();
   }
 
   /**
-   * Whether the client has too many unread answers. Some clients send a whole write before they
-   * read any answer. If we stopped reading then, they would never continue. So this case has a
-   * higher limit.
+   * Whether the client has too many unread replies. The limit is higher in the middle of a write:
+   * some clients send a whole write before they read any reply, and would hang if we stopped
+   * reading.
    */
   private boolean unsent() {
     if (socket.isWritable()) return false;
@@ -184,54 +178,48 @@ final class Intake {
   private boolean waitForOthers() {
     if (waiting) return true;
     waiting = true;
-    Runnable wake = () -> loop.events().execute(this::othersWentOn);
+    Runnable wake = () -> loop.events().execute(this::othersProgressed);
     if (middle) inFlight.whenMayFinish(wake);
     else inFlight.whenNotFull(wake);
     return true;
   }
 
-  private void othersWentOn() {
+  private void othersProgressed() {
     waiting = false;
     if (!over) decide();
   }
 
-  // ---- others who wait
+  // ---- waiting connections
 
-  /**
-   * Runs the task when all data that have arrived by now were processed (rule L8), or when the
-   * client has stopped.
-   */
+  /** Runs the task when the client stalls or all data received so far is processed (rule L8). */
   void whenDone(Runnable task) {
     backlog.whenDone(task);
     if (stalledNanos() >= PASSED_NANOS) backlog.pass();
   }
 
-  /**
-   * The time since which the client has neither continued nor disconnected, although it is its
-   * turn.
-   */
+  /** How long we have been waiting for the client to send or read, without any progress. */
   private long stalledNanos() {
-    return isItsTurn() ? time.nanos() - progressNanos : 0;
+    return hasTurn() ? time.nanos() - progressNanos : 0;
   }
 
-  private boolean isItsTurn() {
+  private boolean hasTurn() {
     boolean sends = middle && !paused;
     boolean reads = paused && !socket.isWritable();
     return !over && (sends || reads);
   }
 
-  /** Lets newer connections pass a stopped client. Disconnects it if others need its memory. */
+  /** Lets newer connections overtake a stalled client; disconnects it if memory is needed. */
   void watch() {
     long unsentBytes = socket.bytesBeforeWritable();
     if (unsentBytes != unsentBytesSeen) progressNanos = time.nanos();
     unsentBytesSeen = unsentBytes;
     long stalled = stalledNanos();
     if (stalled >= PASSED_NANOS) backlog.pass();
-    boolean isSlow = isItsTurn() && time.nanos() - begunNanos >= SLOW_NANOS_MAX;
+    boolean isSlow = hasTurn() && time.nanos() - begunNanos >= SLOW_NANOS_MAX;
     if (!isSlow && stalled < STALLED_NANOS_MAX || !inFlight.waitedFor()) return;
     String found =
-        paused ? "it does not read its answers" : "it stopped in the middle of a request";
-    connection.cut(found + " and others wait for its memory");
+        paused ? "it is not reading its replies" : "it stopped in the middle of a request";
+    connection.cut(found + " and other clients are waiting for the memory it holds");
   }
 
   void end() {

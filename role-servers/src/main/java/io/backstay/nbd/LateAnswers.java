@@ -7,15 +7,14 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Queue of answers that other threads give to the event loop of an export. The first answer in an
- * empty queue wakes the event loop. It then sends all answers that are in the queue, with one flush
- * per connection.
+ * Queue of replies that other threads pass to an export's event loop. Adding a reply to an empty
+ * queue wakes the event loop, which then sends all queued replies, with one flush per connection.
  */
 final class LateAnswers {
   private final EventLoop loop;
   private final ExportMeters meters;
 
-  /** The newest answer, linked to the older ones. */
+  /** The newest reply, linked to the older ones. */
   private final AtomicReference<Request> newest = new AtomicReference<>();
 
   private final List<Transmission> touched = new ArrayList<>();
@@ -36,7 +35,7 @@ final class LateAnswers {
     try {
       loop.execute(this::answerAll);
     } catch (RejectedExecutionException serverIsClosed) {
-      // The server was closed, so the connection is gone. The memory is freed with the process.
+      // The server is closed, so the connection is gone. The memory is freed on process exit.
       newest.set(null);
     }
   }

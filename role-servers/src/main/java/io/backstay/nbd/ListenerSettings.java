@@ -18,15 +18,15 @@ record ListenerSettings(
     Optional<Tls> tls,
     boolean tlsRequired) {
   /**
-   * TLS with the group's certificates, which decide the permissions of a client.
+   * TLS with the group's certificates, which determine a client's permissions.
    *
-   * @param operators accepts the keys of present operators (rule N4)
+   * @param operators tests whether a key belongs to a current operator (rule N4)
    */
   record Tls(TlsContexts contexts, String group, Predicate<String> operators) {}
 
   ListenerSettings {
     if (tlsRequired && tls.isEmpty()) {
-      throw new IllegalArgumentException("TLS is required and there are no certificates");
+      throw new IllegalArgumentException("TLS is required, but no certificates are configured");
     }
   }
 
@@ -34,10 +34,7 @@ record ListenerSettings(
     return tlsRequired && client.subject().isEmpty();
   }
 
-  /**
-   * The exports that this client may use (rule K5). For clients without permission, an export looks
-   * as if it did not exist.
-   */
+  /** The exports that this client may use (rule K5). All others appear not to exist. */
   Predicate<Export> shownTo(Client client) {
     return export ->
         shown.test(export.name())

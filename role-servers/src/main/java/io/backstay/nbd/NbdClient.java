@@ -9,10 +9,10 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * A simple NBD client that sends bursts of requests. It asks for structured replies, as real
- * clients do. It writes for demos and drills, and trains the AOT cache of a new build.
+ * clients do. It generates writes for demos and drills, and trains the AOT cache of a new build.
  */
 public final class NbdClient implements AutoCloseable {
-  /** Length of the size and flags of an export in the answer. */
+  /** Number of bytes in the reply for the export's size and flags. */
   private static final int EXPORT_BYTES = 10;
 
   private final NbdSocket socket;
@@ -22,7 +22,7 @@ public final class NbdClient implements AutoCloseable {
     this.socket = socket;
   }
 
-  /** The Unix socket in a URI of {@code volume show}. */
+  /** Extracts the Unix socket from a URI printed by {@code volume show}. */
   public static UnixDomainSocketAddress address(String nbdUri) {
     return UnixDomainSocketAddress.of(URI.create(nbdUri).getQuery().substring("socket=".length()));
   }
@@ -57,7 +57,7 @@ public final class NbdClient implements AutoCloseable {
     for (int i = 0; i < offsets.length; i++) answer();
   }
 
-  /** Reads this number of bytes at each of these offsets. */
+  /** Reads the given number of bytes at each offset. */
   public void read(int bytes, long... offsets) throws IOException {
     ByteBuffer all = ByteBuffer.allocate(offsets.length * NbdProtocol.REQUEST_BYTES);
     for (long offset : offsets) put(all, NbdProtocol.READ, offset, bytes);
@@ -65,7 +65,7 @@ public final class NbdClient implements AutoCloseable {
     for (int i = 0; i < offsets.length; i++) answer();
   }
 
-  /** Makes the range zero. */
+  /** Zeroes the range. */
   public void trim(long offset, int bytes) throws IOException {
     request(NbdProtocol.TRIM, offset, bytes);
   }
@@ -83,7 +83,7 @@ public final class NbdClient implements AutoCloseable {
     return NbdSocket.putRequest(into, command, 0, ++cookie, offset, length);
   }
 
-  /** Receives one answer to any of the requests. */
+  /** Receives the next reply, whichever request it belongs to. */
   private void answer() throws IOException {
     ByteBuffer head = socket.receive(NbdProtocol.SIMPLE_BYTES);
     int error = 0;
@@ -93,9 +93,9 @@ public final class NbdClient implements AutoCloseable {
     } else if (head.getInt(0) == NbdProtocol.SIMPLE_MAGIC) {
       error = head.getInt(4);
     } else {
-      throw new IOException("no answer of NBD: magic %08x".formatted(head.getInt(0)));
+      throw new IOException("not an NBD reply: magic %08x".formatted(head.getInt(0)));
     }
-    if (error != 0) throw new IOException("the NBD server answers error " + error);
+    if (error != 0) throw new IOException("the NBD server returned error " + error);
   }
 
   @Override

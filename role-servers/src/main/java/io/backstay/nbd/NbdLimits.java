@@ -3,22 +3,21 @@ package io.backstay.nbd;
 import java.time.Duration;
 
 /**
- * Limits for memory, connections and waiting times of an NBD server.
+ * Memory, connection and timeout limits of an NBD server.
  *
- * @param requestBytes maximum of one read or write; a multiple of 4096
- * @param connectionBytes of requests without an answer on one connection: at this limit, its socket
- *     is not read any more
- * @param totalBytes the same for all connections together, including large answers that are not
- *     sent yet
- * @param connectionRequests number of requests without an answer on one connection, with the same
- *     effect
- * @param unsentBytes of answers that one client has not read: at this limit, its socket is not read
- *     any more
- * @param connections to one export at a time; the same number of connections may still be in the
- *     negotiation
+ * @param requestBytes maximum size of one read or write; a multiple of 4096
+ * @param connectionBytes maximum size of the unanswered requests on one connection; at this limit,
+ *     the server stops reading from its socket
+ * @param totalBytes the corresponding limit across all connections, including large replies that
+ *     have not been sent yet
+ * @param connectionRequests maximum number of unanswered requests on one connection; reading also
+ *     stops at this limit
+ * @param unsentBytes maximum size of the replies that one client has not read; at this limit, the
+ *     server stops reading from its socket
+ * @param connections maximum concurrent connections to one export; as many more may be negotiating
  * @param options number of options that one client may send before it chooses an export
- * @param optionBytes of one option
- * @param negotiation maximum time of the negotiation, including the TLS handshake
+ * @param optionBytes maximum size of one option
+ * @param negotiation timeout for the negotiation, including the TLS handshake
  * @param loops number of event loops; each export uses one of them
  */
 public record NbdLimits(
@@ -51,13 +50,13 @@ public record NbdLimits(
           Duration.ofSeconds(10),
           Math.min(LOOPS_MAX, Runtime.getRuntime().availableProcessors()));
 
-  /** For an archive, which needs its memory for chains as well. */
+  /** Limits for an archive, which also needs memory for reading chains. */
   public static final NbdLimits EXPORTS = DEFAULT.withTotalBytes(32 * MIB);
 
   public NbdLimits {
     if (requestBytes < 4096 || requestBytes % 4096 != 0 || requestBytes > REQUEST_BYTES_MAX) {
       throw new IllegalArgumentException(
-          "requests of at most %d bytes: expected a multiple of 4096 up to %d"
+          "invalid maximum request size of %d bytes: expected a multiple of 4096 up to %d"
               .formatted(requestBytes, REQUEST_BYTES_MAX));
     }
     if (connectionBytes < 1
@@ -68,10 +67,10 @@ public record NbdLimits(
         || options < 1
         || optionBytes < 1
         || loops < 1) {
-      throw new IllegalArgumentException("a limit below 1 lets nothing through");
+      throw new IllegalArgumentException("limits must be at least 1");
     }
     if (negotiation.toMillis() < 1) {
-      throw new IllegalArgumentException("no time to negotiate: " + negotiation);
+      throw new IllegalArgumentException("the negotiation timeout is too short: " + negotiation);
     }
   }
 

@@ -3,9 +3,7 @@ package io.backstay.nbd;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
-/**
- * An address on which the NBD server accepts clients. Closing it does not end existing connections.
- */
+/** An address that accepts NBD clients. Closing it leaves existing connections open. */
 public final class NbdListener implements AutoCloseable {
   private final String address;
   private final UnaryOperator<String> uri;

@@ -1,7 +1,7 @@
 package io.backstay.nbd;
 
 /**
- * The numbers of the NBD protocol, as its specification names them. All integers are big endian.
+ * NBD protocol constants, named as in the specification. All integers are big endian.
  *
  * <pre>
  * request, 28 bytes            simple reply, 16 bytes     chunk of a structured reply, 20 bytes

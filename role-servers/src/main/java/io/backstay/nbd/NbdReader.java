@@ -7,18 +7,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * One connection that reads an export: its bytes, and what one metadata context says of them. One
- * request at a time.
- */
+/** Reads an export's data and its status in one metadata context, one request at a time. */
 final class NbdReader implements AutoCloseable {
-  /** Size and flags of the export. */
+
   private static final int EXPORT_BYTES = 10;
 
-  /** Most extents in the answer to one status request. Servers send far fewer. */
+  /** Maximum number of extents in the reply to one status request. Servers send far fewer. */
   private static final int EXTENTS_MAX = 1 << 20;
 
-  /** A part of the export, with the flags that the metadata context gives it. */
+  /** A range of the export, with its flags in the metadata context. */
   record Extent(long offset, long lengthBytes, int flags) {
     long end() {
       return offset + lengthBytes;
@@ -58,11 +55,10 @@ final class NbdReader implements AutoCloseable {
     }
   }
 
-  /** The type of the next reply to an option. */
   private static int reply(NbdSocket socket) throws IOException {
     ByteBuffer head = socket.receive(NbdProtocol.OPTION_REPLY_BYTES);
     if (head.getLong(0) != NbdProtocol.OPTION_REPLY_MAGIC)
-      throw new IOException("no answer of NBD");
+      throw new IOException("not an NBD reply");
     socket.receive(limited(head.getInt(16)));
     return head.getInt(12);
   }
@@ -81,7 +77,8 @@ final class NbdReader implements AutoCloseable {
 
   private static int limited(int bytes) throws IOException {
     if (bytes < 0 || bytes > EXTENTS_MAX * 2 * Integer.BYTES)
-      throw new IOException("an NBD server announces %d bytes".formatted(bytes));
+      throw new IOException(
+          "the NBD server announced an invalid length of %d bytes".formatted(bytes));
     return bytes;
   }
 
@@ -89,7 +86,7 @@ final class NbdReader implements AutoCloseable {
     return sizeBytes;
   }
 
-  /** Whether the server has the metadata context. Without it, there is no status to request. */
+  /** Whether the server supports the metadata context. If not, status cannot be requested. */
   boolean hasContext() {
     return hasContext;
   }
@@ -107,7 +104,7 @@ final class NbdReader implements AutoCloseable {
       boolean isHole = chunk.type() == NbdProtocol.CHUNK_OFFSET_HOLE;
       int bytes = isHole ? socket.receive(Integer.BYTES).getInt() : chunk.bytes() - Long.BYTES;
       if (at < 0 || bytes < 0 || at + bytes > length)
-        throw new IOException("an NBD server answers with other bytes than it was asked for");
+        throw new IOException("the NBD server returned a different range than requested");
       ByteBuffer part = into.slice(start + (int) at, bytes);
       if (isHole) part.put(new byte[bytes]);
       else socket.receive(part);
@@ -115,7 +112,7 @@ final class NbdReader implements AutoCloseable {
     into.position(start + length);
   }
 
-  /** The extents from {@code offset} on: at least one, but perhaps not all. */
+  /** The extents starting at {@code offset}: at least one, but possibly not all. */
   List<Extent> extents(long offset, long lengthBytes) throws IOException {
     request(NbdProtocol.BLOCK_STATUS, offset, lengthBytes);
     List<Extent> extents = new ArrayList<>();
@@ -130,7 +127,7 @@ final class NbdReader implements AutoCloseable {
       }
     }
     if (extents.isEmpty() || extents.getFirst().lengthBytes() == 0)
-      throw new IOException("an NBD server says nothing of the bytes at " + offset);
+      throw new IOException("the NBD server returned nothing for offset " + offset);
     return extents;
   }
 
@@ -142,18 +139,17 @@ final class NbdReader implements AutoCloseable {
 
   private record Chunk(boolean isLast, int type, int bytes) {}
 
-  /** The head of the next part of the answer. */
   private Chunk chunk() throws IOException {
     ByteBuffer head = socket.receive(NbdProtocol.SIMPLE_BYTES);
     if (head.getInt(0) == NbdProtocol.SIMPLE_MAGIC)
-      throw new IOException("the NBD server answers error " + head.getInt(4));
+      throw new IOException("the NBD server returned error " + head.getInt(4));
     if (head.getInt(0) != NbdProtocol.CHUNK_MAGIC || head.getLong(8) != cookie)
-      throw new IOException("no answer of NBD: magic %08x".formatted(head.getInt(0)));
+      throw new IOException("not an NBD reply: magic %08x".formatted(head.getInt(0)));
     int bytes = socket.receive(Integer.BYTES).getInt();
     int type = Short.toUnsignedInt(head.getShort(6));
     if (type >= 1 << 15)
       throw new IOException(
-          "the NBD server answers error " + socket.receive(limited(bytes)).getInt());
+          "the NBD server returned error " + socket.receive(limited(bytes)).getInt());
     return new Chunk((head.getShort(4) & NbdProtocol.CHUNK_DONE) != 0, type, bytes);
   }
 

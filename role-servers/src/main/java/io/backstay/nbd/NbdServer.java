@@ -48,11 +48,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves volumes to NBD clients: on Unix sockets that only their owner may open, and over TCP with
- * TLS and a certificate of the group. Exports and listeners come and go while it runs.
+ * Serves volumes to NBD clients on owner-only Unix sockets, and over TCP with TLS to clients that
+ * have a group certificate. Exports and listeners can be added and removed at runtime.
  *
- * <p>To understand it, read {@link Negotiation} (how a connection begins), {@link Transmission}
- * (how requests are answered) and {@link ServedExport} (several connections to one export).
+ * <p>Start with {@link Negotiation} (how a connection begins), {@link Transmission} (how requests
+ * are answered) and {@link ServedExport} (several connections to one export).
  */
 public final class NbdServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NbdServer.class);
@@ -61,10 +61,7 @@ public final class NbdServer implements AutoCloseable {
   private static final long SHUTDOWN_SECONDS_MAX = 5;
   private static final int PAGE_BYTES = 8192;
 
-  /**
-   * Chunks of 8 MiB: PAGE_BYTES shifted left by this. So one chunk has room for several large
-   * reads.
-   */
+  /** A chunk is {@code PAGE_BYTES << CHUNK_ORDER} = 8 MiB, enough for several large reads. */
   private static final int CHUNK_ORDER = 10;
 
   private final Time time;
@@ -83,16 +80,16 @@ public final class NbdServer implements AutoCloseable {
   private final Set<NbdListener> listeners = ConcurrentHashMap.newKeySet();
   private final Gate closed;
 
-  /** Without certificates: Unix sockets, and loopback for all users. Only for tests. */
+  /** For tests only: no certificates, so any user can connect on loopback. */
   public NbdServer(Time time, NbdLimits limits, MeterRegistry registry) {
     this(time, limits, registry, Optional.empty());
   }
 
   /**
-   * With TLS as well, for clients with a certificate of the group that allows it.
+   * Adds TLS, for clients whose group certificate permits access.
    *
-   * @param operators accepts the keys of present operators
-   * @throws IOException with the name of the missing or wrong credentials file
+   * @param operators tests whether a key belongs to a current operator
+   * @throws IOException naming the missing or invalid credentials file
    */
   public NbdServer(
       Time time,
@@ -116,7 +113,7 @@ public final class NbdServer implements AutoCloseable {
   }
 
   /**
-   * @param near whether a client's address is on this machine
+   * @param near whether a client's address is on this host
    */
   NbdServer(
       Time time,
@@ -133,7 +130,7 @@ public final class NbdServer implements AutoCloseable {
     this.negotiations = new Newcomers<>(limits.connections(), Negotiation::makeRoom, LOG, time);
     this.inFlight = new InFlight(limits.totalBytes());
     Gauge.builder("backstay.nbd.in.flight", inFlight, InFlight::bytes)
-        .description("data of all requests that wait for an answer")
+        .description("total size of the requests that are waiting for a response")
         .baseUnit("bytes")
         .register(registry);
     this.allocator =
@@ -151,7 +148,7 @@ public final class NbdServer implements AutoCloseable {
 
   // ---- exports
 
-  /** Serves the export by its name from now on. */
+  /** Starts serving the export under its name. */
   public void add(Export export, WriteCache writeCache) {
     int loop = Math.floorMod(nextLoop.getAndIncrement(), loops.size());
     ExportMeters meters = new ExportMeters(export.name(), registry, time);
@@ -159,8 +156,8 @@ public final class NbdServer implements AutoCloseable {
   }
 
   /**
-   * Waits until all requests are answered and all connections are closed. Afterwards, the server
-   * does not call the export any more.
+   * Waits until the export's requests are answered and its connections are closed. Afterwards, the
+   * server no longer calls the export.
    */
   public void remove(String export) {
     Optional<ServedExport> removed = exports.remove(export);
@@ -169,7 +166,7 @@ public final class NbdServer implements AutoCloseable {
     removed.get().meters().unregister();
   }
 
-  /** The connected clients of the export, in words for people. */
+  /** Human-readable descriptions of the export's connected clients. */
   public List<String> clients(String export) {
     return exports.find(export, name -> true).map(ServedExport::clients).orElse(List.of());
   }
@@ -177,9 +174,9 @@ public final class NbdServer implements AutoCloseable {
   // ---- listeners
 
   /**
-   * A socket of mode 0600 for one export. The socket file of a dead server is replaced.
+   * Listens on a Unix socket (mode 0600) for one export, replacing a stale socket file.
    *
-   * @throws BindException if another server uses the path, or if it is not a socket
+   * @throws BindException if another server uses the path, or if the path is not a socket
    */
   public NbdListener listenUnix(Path path, String export) throws IOException {
     ListenerSettings entrance =
@@ -210,8 +207,8 @@ public final class NbdServer implements AutoCloseable {
   }
 
   /**
-   * Only for clients with a certificate, also on loopback, which each user of the machine can reach
-   * (rule U7).
+   * Listens on TCP. Clients need a certificate even on loopback, because any user of the host can
+   * connect there (rule U7).
    *
    * @param address {@code host:port}; port 0 means any free port
    * @param shown the exports that clients of this address can see
@@ -220,11 +217,11 @@ public final class NbdServer implements AutoCloseable {
     HostPort wanted = HostPort.parse(address);
     InetSocketAddress at = new InetSocketAddress(wanted.host(), wanted.port());
     if (at.isUnresolved()) {
-      throw new UnknownHostException("the host name of " + address + " is not known here");
+      throw new UnknownHostException("the host name in " + address + " cannot be resolved");
     }
     if (!at.getAddress().isLoopbackAddress() && tls.isEmpty()) {
       throw new BindException(
-          "cannot serve NBD at %s without certificates: only loopback is served plain"
+          "cannot serve NBD at %s without certificates: TLS is required except on loopback addresses"
               .formatted(address));
     }
     ServerBootstrap server =
@@ -238,7 +235,6 @@ public final class NbdServer implements AutoCloseable {
     return listener(local, name -> start + encoded(name), () -> unbind(bound));
   }
 
-  /** Encodes the text as a part of a URI. */
   private static String encoded(String text) {
     return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20").replace("%2F", "/");
   }
@@ -279,7 +275,6 @@ public final class NbdServer implements AutoCloseable {
     sockets.remove(bound);
   }
 
-  /** Sets up an accepted socket. */
   private final class Accepted extends ChannelInitializer<Channel> {
     private final ListenerSettings entrance;
 
@@ -310,10 +305,7 @@ public final class NbdServer implements AutoCloseable {
     return new Client(name, near.test(remote), Optional.empty());
   }
 
-  /**
-   * The name and pid of the client, such as "nbdfuse (pid 4711)", so that people can find the user
-   * of a volume.
-   */
+  /** The client's name and pid, such as "nbdfuse (pid 4711)", to show what is using a volume. */
   private static Optional<String> program(Channel socket) {
     if (!(socket instanceof EpollDomainSocketChannel local)) return Optional.empty();
     try {
@@ -322,7 +314,7 @@ public final class NbdServer implements AutoCloseable {
           .flatMap(process -> process.info().command())
           .map(path -> "%s (pid %d)".formatted(Path.of(path).getFileName(), pid));
     } catch (IOException e) {
-      return Optional.empty(); // the process has already ended
+      return Optional.empty(); // the process has already exited
     }
   }
 
@@ -331,17 +323,17 @@ public final class NbdServer implements AutoCloseable {
         || internet.getAddress().isLoopbackAddress();
   }
 
-  /** Memory of the buffers for sockets and requests. */
+  /** Memory used by the socket and request buffers. */
   long memoryBytes() {
     return allocator.metric().usedDirectMemory();
   }
 
-  /** Bytes of requests without an answer yet. */
+  /** Total size of the unanswered requests, in bytes. */
   public long bytesInFlight() {
     return inFlight.bytes();
   }
 
-  // ---- time
+  // ---- timeouts
 
   private void watch() {
     try {
@@ -357,7 +349,7 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  /** The certificate of a removed operator is still valid (rule N4). */
+  /** Disconnects an operator who was removed but still has a valid certificate (rule N4). */
   private void closeIfRemoved(Channel socket) {
     String key = socket.attr(Negotiation.OPERATOR_KEY).get();
     if (key == null || tls.orElseThrow().operators().test(key)) return;
@@ -365,9 +357,9 @@ public final class NbdServer implements AutoCloseable {
     socket.close();
   }
 
-  // ---- the end
+  // ---- shutdown
 
-  /** Accepts no more clients, answers the open requests, and closes all connections. */
+  /** Stops accepting clients, answers the outstanding requests, and closes all connections. */
   @Override
   public void close() {
     closed.open();

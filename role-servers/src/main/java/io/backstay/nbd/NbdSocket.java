@@ -6,9 +6,7 @@ import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 
-/**
- * The client side of an NBD connection. It sends whole messages and reads a given number of bytes.
- */
+/** The client side of an NBD connection. Sends whole messages and reads a given number of bytes. */
 final class NbdSocket implements AutoCloseable {
   private static final int GREETING_BYTES = 18;
 
@@ -27,11 +25,11 @@ final class NbdSocket implements AutoCloseable {
     ByteBuffer greeting = receive(GREETING_BYTES);
     if (greeting.getLong() != NbdProtocol.GREETING_MAGIC
         || greeting.getLong() != NbdProtocol.OPTION_MAGIC)
-      throw new IOException("no greeting of NBD");
+      throw new IOException("not an NBD greeting");
     send(ByteBuffer.allocate(4).putInt(flags));
   }
 
-  /** The returned buffer is full and has to be flipped. */
+  /** Builds an option message. The caller must flip the returned buffer. */
   static ByteBuffer option(int option, byte[] data) {
     return ByteBuffer.allocate(NbdProtocol.OPTION_BYTES + data.length)
         .putLong(NbdProtocol.OPTION_MAGIC)
@@ -40,10 +38,7 @@ final class NbdSocket implements AutoCloseable {
         .put(data);
   }
 
-  /**
-   * Adds the header of a request to the buffer. The data of a write must follow. Returns the
-   * buffer.
-   */
+  /** Adds a request header to the buffer, and returns the buffer. A write's data must follow. */
   static ByteBuffer putRequest(
       ByteBuffer into, int command, int flags, long cookie, long offset, long length) {
     return into.putInt(NbdProtocol.REQUEST_MAGIC)
@@ -54,13 +49,13 @@ final class NbdSocket implements AutoCloseable {
         .putInt((int) length);
   }
 
-  /** Sends the data of a filled buffer, from its beginning. */
+  /** Sends the contents of a filled buffer, starting at position 0. */
   void send(ByteBuffer filled) throws IOException {
     filled.flip();
     while (filled.hasRemaining()) socket.write(filled);
   }
 
-  /** Waits for this number of bytes. The returned buffer is ready for reading. */
+  /** Reads exactly this many bytes. The returned buffer is ready for reading. */
   ByteBuffer receive(int bytes) throws IOException {
     ByteBuffer into = ByteBuffer.allocate(bytes);
     receive(into);

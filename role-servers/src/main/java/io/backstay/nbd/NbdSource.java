@@ -10,11 +10,11 @@ import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * A disk that another program serves over NBD, such as QEMU the disk of a virtual machine. It is
- * only read. Each thread that reads at the same time has a connection of its own.
+ * A read-only disk that another program serves over NBD, such as a VM disk served by QEMU. Each
+ * concurrently reading thread has its own connection.
  */
 public final class NbdSource implements BlockDevice {
-  /** A length in the protocol has 32 bits. */
+  /** Must fit into the protocol's 32-bit length field. */
   private static final long STATUS_BYTES_MAX = 1 << 30;
 
   private final SocketAddress address;
@@ -33,7 +33,7 @@ public final class NbdSource implements BlockDevice {
   }
 
   /**
-   * @throws IOException also if there is no such export
+   * @throws IOException on a connection error, or if there is no such export
    */
   public static NbdSource connect(SocketAddress address, String export) throws IOException {
     return new NbdSource(address, export, reader(address, export));
@@ -47,7 +47,7 @@ public final class NbdSource implements BlockDevice {
     T ask(NbdReader reader) throws IOException;
   }
 
-  /** A connection that failed is not used again. */
+  /** Runs the request on a pooled connection. A connection that fails is discarded. */
   private <T> T ask(Request<T> request) throws IOException {
     if (closed) throw new IOException(this + " is closed");
     NbdReader free = idle.poll();
@@ -95,7 +95,6 @@ public final class NbdSource implements BlockDevice {
     }
   }
 
-  /** The extent that contains this byte. */
   private Extent extent(long at) throws IOException {
     for (Extent one : known) if (one.offset() <= at && at < one.end()) return one;
     known =

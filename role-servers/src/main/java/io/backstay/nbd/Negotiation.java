@@ -26,19 +26,20 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The first phase of a connection, in which the client chooses an export (NBD's fixed newstyle
- * negotiation). It ends in a {@link Transmission} on the event loop of the export, or in a closed
- * socket and one line in the log.
+ * negotiation). On success, a {@link Transmission} takes over on the export's event loop. On
+ * failure, the socket is closed and one line is logged.
  */
 final class Negotiation extends ChannelInboundHandlerAdapter {
   private static final Logger LOG = LoggerFactory.getLogger(Negotiation.class);
 
-  /** Bytes that a client may send before it has the answers to its earlier options. */
+  /** How many bytes a client may send without waiting for replies to its earlier options. */
   private static final int AHEAD_BYTES_MAX = 512 * 1024;
 
   private static final String NEEDS_TLS =
-      "TCP needs TLS and a certificate, see 'backstay volume client'. On the same machine, use the Unix socket that 'backstay volume show' names";
+      "TCP connections require TLS and a certificate; see 'backstay volume client'. On the"
+          + " same host, use the Unix socket listed by 'backstay volume show'";
 
-  /** Of the socket of an operator, who may be removed while it is open. */
+  /** Marks an operator's socket, so that it can be closed if the operator is removed. */
   static final AttributeKey<String> OPERATOR_KEY = AttributeKey.valueOf("operator key");
 
   private final ListenerSettings entrance;
@@ -57,12 +58,12 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
   private int optionsSeen;
 
   private enum State {
-    /** Waits for the client's flags. */
+    /** Waiting for the client's flags. */
     FLAGS,
     OPTIONS,
     HANDSHAKE,
     /**
-     * An export was chosen. The client waits for its admission, or the socket is moving to the
+     * An export was chosen. The client is waiting to be admitted, or the socket is moving to the
      * event loop of the export.
      */
     ENTERING,
@@ -108,16 +109,16 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     context.writeAndFlush(out);
   }
 
-  // ---- what the client says
+  // ---- client messages
 
   @Override
   public void channelRead(ChannelHandlerContext from, Object message) throws BadClientException {
     ByteBuf in = (ByteBuf) message;
     try {
       if (state == State.OVER) return;
-      // After the choice of an export, requests follow. They wait here.
+      // Requests that a client sends right after choosing an export are also buffered here.
       if (unread.readableBytes() + in.readableBytes() > limits.optionBytes() + AHEAD_BYTES_MAX) {
-        throw new BadClientException("it continues without waiting for answers");
+        throw new BadClientException("it keeps sending without waiting for replies");
       }
       unread.writeBytes(in);
     } finally {
@@ -151,7 +152,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     int start = unread.readerIndex();
     long magic = unread.getLong(start);
     if (magic != NbdProtocol.OPTION_MAGIC) {
-      throw new BadClientException("no option begins with %016x".formatted(magic));
+      throw new BadClientException("invalid option magic %016x".formatted(magic));
     }
     long bytes = unread.getUnsignedInt(start + 12);
     if (bytes > limits.optionBytes()) {
@@ -180,7 +181,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     boolean always = option == NbdProtocol.OPT_STARTTLS || option == NbdProtocol.OPT_ABORT;
     if (entrance.refusesPlain(client) && !always) {
       if (option == NbdProtocol.OPT_EXPORT_NAME)
-        throw new BadClientException("it did not begin TLS");
+        throw new BadClientException("it did not start TLS");
       Options.refuse(out, option, NbdProtocol.REP_ERR_TLS_REQD, NEEDS_TLS);
       return;
     }
@@ -193,7 +194,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
           options.metaContexts(out, option, client, data);
       case NbdProtocol.OPT_STARTTLS -> startTls(out, bytes);
       case NbdProtocol.OPT_ABORT -> abort();
-      default -> Options.refuse(out, option, NbdProtocol.REP_ERR_UNSUP, "this option is not known");
+      default -> Options.refuse(out, option, NbdProtocol.REP_ERR_UNSUP, "unknown option");
     }
   }
 
@@ -212,11 +213,12 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
       String reason = bytes != 0 ? "STARTTLS has no data" : "this is TLS already";
       Options.refuse(out, option, NbdProtocol.REP_ERR_INVALID, reason);
     } else if (entrance.tls().isEmpty()) {
-      Options.refuse(out, option, NbdProtocol.REP_ERR_POLICY, "there is no TLS here");
+      Options.refuse(
+          out, option, NbdProtocol.REP_ERR_POLICY, "TLS is not available on this connection");
     } else if (unread.isReadable()) {
-      // Otherwise, an attacker on the network could insert plain data that would be taken for a
-      // part of the encrypted data.
-      throw new BadClientException("it did not wait for the answer to STARTTLS");
+      // Early plaintext could come from a network attacker, and would be treated as part of the
+      // encrypted stream.
+      throw new BadClientException("it did not wait for the reply to STARTTLS");
     } else {
       Options.acknowledge(out, option);
       context.writeAndFlush(out.retainedDuplicate());
@@ -248,12 +250,12 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     if (subject.peer().role() != Role.OPERATOR) return subject;
     String key = PeerUri.key(TlsContexts.shown(tls));
     if (!settings.operators().test(key))
-      throw new CertificateException(subject.peer().name() + " is no operator of the group");
+      throw new CertificateException(subject.peer().name() + " is not an operator of the group");
     context.channel().attr(OPERATOR_KEY).set(key);
     return subject;
   }
 
-  // ---- the choice
+  // ---- choosing an export
 
   private void exportName(ByteBuf data) throws BadClientException {
     String name = data.toString(StandardCharsets.UTF_8);
@@ -261,7 +263,8 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     try {
       Optional<ServedExport> served =
           options.find(refusal, NbdProtocol.OPT_EXPORT_NAME, client, name);
-      if (served.isEmpty()) throw new BadClientException("it may not use export '" + name + "'");
+      if (served.isEmpty())
+        throw new BadClientException("it is not allowed to use export '" + name + "'");
       if (!served.get().takePlace(context.channel(), limits.connections()))
         throw new BadClientException(tooMany(served.get()));
       enter(served.get(), NbdProtocol.OPT_EXPORT_NAME);
@@ -291,7 +294,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
         .formatted(served.export().name(), limits.connections());
   }
 
-  /** Moves the connection to the event loop of the export, where it waits for its admission. */
+  /** Moves the connection to the event loop of the export, where it waits to be admitted. */
   private void enter(ServedExport served, int option) {
     state = State.ENTERING;
     all.remove(this);
@@ -299,7 +302,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     socket.config().setAutoRead(false);
     Entry entry = new Entry(served, option);
     if (socket.eventLoop().equals(served.loop().events())) {
-      // Only after the current read was processed.
+      // Deferred until the current read has been processed.
       socket.eventLoop().execute(() -> served.enter(entry));
       return;
     }
@@ -316,7 +319,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
                 }));
   }
 
-  /** The request of this connection for admission, on the event loop of the export. */
+  /** This connection's admission request, handled on the export's event loop. */
   private final class Entry implements ServedExport.Newcomer {
     private final ServedExport served;
     private final int option;
@@ -362,18 +365,15 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
     }
   }
 
-  // ---- the end
+  // ---- shutdown
 
-  /** Closes the connection if it has used up its time. Any thread may call this. */
+  /** Closes the connection if it has timed out. Thread-safe. */
   void watch() {
     if (time.nanos() - deadlineNanos >= 0)
       unlessChosen(() -> close("it did not choose an export in time"));
   }
 
-  /**
-   * Closes the connection without a line in the log, because there may be very many. Any thread may
-   * call this.
-   */
+  /** Closes the connection silently, because evictions could flood the log. Thread-safe. */
   void makeRoom() {
     unlessChosen(() -> {
       state = State.OVER;
@@ -401,7 +401,7 @@ final class Negotiation extends ChannelInboundHandlerAdapter {
   public void channelInactive(ChannelHandlerContext from) {
     if (state == State.OVER) return;
     state = State.OVER;
-    LOG.debug("{} left before it chose an export", client.name());
+    LOG.debug("{} disconnected before choosing an export", client.name());
   }
 
   private void close(String reason) {

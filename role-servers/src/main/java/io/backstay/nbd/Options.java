@@ -7,15 +7,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the options that a client sends during the negotiation, and remembers what was agreed.
- * {@link Negotiation} reads and writes their frames.
+ * Handles the options that a client sends during negotiation, and records the result. {@link
+ * Negotiation} does the framing.
  */
 final class Options {
   private static final Logger LOG = LoggerFactory.getLogger(Options.class);
   private static final int NAME_BYTES_MAX = 4096;
   private static final int BLOCK_BYTES_PREFERRED = 4096;
 
-  /** As a query, this prefix means all contexts of the namespace. */
+  /** A query for this prefix matches all contexts in the namespace. */
   private static final String BASE = "base:";
 
   private final ListenerSettings entrance;
@@ -30,7 +30,7 @@ final class Options {
     this.limits = limits;
   }
 
-  /** Called when TLS begins: all earlier options are invalid. */
+  /** Called when TLS begins: discards all earlier options. */
   void forget() {
     structured = false;
     extentsOf = Optional.empty();
@@ -91,23 +91,25 @@ final class Options {
   // ---- options about an export
 
   /**
-   * An export that this client may use. Otherwise, the error is in {@code out}. It is the same for
-   * a missing export and for one without permission, so that the client does not learn that it
-   * exists.
+   * Finds an export that this client may use, or else writes an error to {@code out}. Missing and
+   * forbidden exports get the same error, so that the client cannot learn which exports exist.
    */
   Optional<ServedExport> find(ByteBuf out, int option, Client client, String name) {
     Optional<ServedExport> found = entrance.exports().find(name, entrance.shownTo(client));
     if (found.isPresent()) return found;
     String reason =
-        name.isEmpty() ? "name an export: LIST shows them" : "there is no export " + name;
+        name.isEmpty()
+            ? "specify an export name; use LIST to see the exports"
+            : "there is no export " + name;
     refuse(out, option, NbdProtocol.REP_ERR_UNKNOWN, reason);
     if (entrance.hides(client, name)) {
-      LOG.warn("NBD: the certificate of {} may not use the export {}", client.name(), name);
+      LOG.warn(
+          "NBD: the certificate of {} does not grant access to export {}", client.name(), name);
     }
     return found;
   }
 
-  /** Reads the export's name from INFO and GO. If this fails, the error is in {@code out}. */
+  /** Parses the export name in an INFO or GO option. On failure, writes an error to {@code out}. */
   Optional<String> infoRequest(ByteBuf out, int option, ByteBuf data) {
     Optional<String> name = readName(data);
     boolean whole =
@@ -115,14 +117,15 @@ final class Options {
             && data.readableBytes() >= Short.BYTES
             && data.readUnsignedShort() * Short.BYTES == data.readableBytes();
     if (whole) return name;
-    refuse(out, option, NbdProtocol.REP_ERR_INVALID, "a name and a list of kinds were expected");
+    refuse(
+        out,
+        option,
+        NbdProtocol.REP_ERR_INVALID,
+        "expected a name and a list of information types");
     return Optional.empty();
   }
 
-  /**
-   * Sends all information about an export, including parts that were not requested. The protocol
-   * allows this.
-   */
+  /** Sends all information about an export, requested or not; the protocol allows this. */
   void tell(ByteBuf out, int option, Client client, ServedExport served) {
     Export export = served.export();
     reply(out, option, NbdProtocol.REP_INFO, 12);
@@ -143,7 +146,7 @@ final class Options {
     out.writeShort(kind).writeBytes(bytes);
   }
 
-  /** The answer to EXPORT_NAME, which old clients use. */
+  /** Answers EXPORT_NAME, the option that old clients use. */
   void tellOld(ByteBuf out, Client client, ServedExport served, boolean zeroes) {
     out.writeLong(served.export().sizeBytes()).writeShort(served.flagsFor(client, structured));
     if (zeroes) out.writeZero(NbdProtocol.ZEROES_BYTES);
@@ -153,14 +156,14 @@ final class Options {
     boolean set = option == NbdProtocol.OPT_SET_META_CONTEXT;
     if (set) extentsOf = Optional.empty();
     if (set && !structured) {
-      refuse(out, option, NbdProtocol.REP_ERR_INVALID, "structured replies come first");
+      refuse(
+          out, option, NbdProtocol.REP_ERR_INVALID, "structured replies must be negotiated first");
       return;
     }
     Optional<String> name = readName(data);
     Optional<Boolean> wanted = name.isEmpty() ? Optional.empty() : readQueries(data, set);
     if (wanted.isEmpty()) {
-      refuse(
-          out, option, NbdProtocol.REP_ERR_INVALID, "a name and a list of queries were expected");
+      refuse(out, option, NbdProtocol.REP_ERR_INVALID, "expected a name and a list of queries");
       return;
     }
     Optional<ServedExport> served = find(out, option, client, name.get());

@@ -4,16 +4,14 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 
 /**
- * Buffers into which an event loop reads its sockets. The unused end of a buffer is used for the
- * next read, of any connection. So a small write that waits for its answer needs little memory.
+ * An event loop's socket read buffers. The unused end of a buffer is used for the next read on any
+ * connection, so a small write that is waiting for its reply needs little memory.
  */
 final class ReadMemory implements AutoCloseable {
   private static final int CHUNK_BYTES = 1024 * 1024;
   private static final int READ_BYTES_MIN = 64 * 1024;
 
-  /**
-   * Large enough for a large write in few parts, and small enough to be fair to other connections.
-   */
+  /** Big enough to receive a large write in a few parts, yet fair to other connections. */
   private static final int READ_BYTES_MAX = 256 * 1024;
 
   private final ByteBuf noChunk = io.netty.buffer.Unpooled.EMPTY_BUFFER;
@@ -24,10 +22,9 @@ final class ReadMemory implements AutoCloseable {
     this.allocator = allocator;
   }
 
-  /** Memory for one read. {@link #filled} must be called before the next call. */
+  /** Returns memory for one read. Call {@link #filled} before calling this again. */
   ByteBuf room() {
-    // No request uses the earlier data any more. Reuse the same memory, which is in the processor's
-    // cache.
+    // No request references the old data now, so reuse the memory while it is in the CPU cache.
     if (chunk.refCnt() == 1) chunk.clear();
     if (chunk.writableBytes() < READ_BYTES_MIN) {
       chunk.release();

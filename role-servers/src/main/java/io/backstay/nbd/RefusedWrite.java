@@ -4,10 +4,10 @@ import io.netty.buffer.ByteBuf;
 
 /**
  * A refused write whose payload is skipped. The error is sent after the payload: some clients, such
- * as libnbd, do not accept an answer while they still send.
+ * as libnbd, do not accept a reply while they are still sending.
  */
 final class RefusedWrite {
-  /** The connection is closed after a longer payload. */
+  /** If a refused payload is longer than this, the connection is closed. */
   private static final long BYTES_MAX = 2L * NbdLimits.REQUEST_BYTES_MAX;
 
   private long bytesLeft;
@@ -27,7 +27,7 @@ final class RefusedWrite {
     return bytesLeft > 0;
   }
 
-  /** Skips received data of the payload. Sends the error after the last byte. */
+  /** Discards received payload data, and sends the error after the last byte. */
   void take(ByteBuf in, Answers answers) {
     int bytes = (int) Math.min(in.readableBytes(), bytesLeft);
     in.skipBytes(bytes);

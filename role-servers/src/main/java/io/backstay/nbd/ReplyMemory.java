@@ -4,14 +4,14 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 
 /**
- * Buffers for answers, shared by all connections of one event loop. Consecutive answers to one
- * connection are contiguous, so one system call sends them. A <em>run</em> is such a sequence that
- * was not sent yet.
+ * Reply buffers shared by all connections of one event loop. Consecutive replies to one connection
+ * are contiguous, so a single system call sends them. A <em>run</em> is a contiguous sequence of
+ * unsent replies.
  */
 final class ReplyMemory implements AutoCloseable {
   private static final int CHUNK_BYTES = 256 * 1024;
 
-  /** Larger answers get their own buffers. */
+  /** Larger replies get their own buffers. */
   static final int ANSWER_BYTES_MAX = CHUNK_BYTES / 4;
 
   private final ByteBuf noChunk = io.netty.buffer.Unpooled.EMPTY_BUFFER;
@@ -24,7 +24,7 @@ final class ReplyMemory implements AutoCloseable {
     this.allocator = allocator;
   }
 
-  /** The chunk, with this number of free bytes after its writer index. */
+  /** The current chunk, with at least this many free bytes after its writer index. */
   ByteBuf room(Answers connection, int bytes) {
     if (owner != connection) cut();
     if (chunk.writableBytes() < bytes) {
@@ -37,7 +37,7 @@ final class ReplyMemory implements AutoCloseable {
     return chunk;
   }
 
-  /** Reserves the next bytes of the chunk for a later answer. */
+  /** Reserves the next bytes of the chunk for a deferred reply. */
   ByteBuf keep(int bytes) {
     cut();
     int start = chunk.writerIndex();
@@ -47,7 +47,7 @@ final class ReplyMemory implements AutoCloseable {
     return kept;
   }
 
-  /** Adds the run to the queue of its connection's socket. It may be sent later. */
+  /** Appends the current run to its socket's queue, which may send it later. */
   void cut() {
     int end = chunk.writerIndex();
     if (owner != null && end > runStart) {
@@ -57,7 +57,7 @@ final class ReplyMemory implements AutoCloseable {
     owner = null;
   }
 
-  /** If all data were sent, reuses the same memory, which is in the processor's cache. */
+  /** If all data has been sent, reuses the chunk while it is still in the CPU cache. */
   void flushed() {
     if (owner != null || chunk.refCnt() != 1) return;
     chunk.clear();

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * One NBD request that is being processed, with the connection that gets the answer. Only {@link
- * #done} may be called by other threads than the event loop. A request object that was answered at
- * once is reused. One that was answered late is not, so that a second answer to it is detected.
+ * An NBD request in progress, and the connection to reply on. Threads other than the event loop may
+ * call only {@link #done}. The object is reused after an immediate reply, but not after a deferred
+ * reply, so that a duplicate reply can be detected.
  */
 final class Request implements Export.Answer {
   /** If a write arrives in more parts than this, the rest is collected in one buffer. */
@@ -27,19 +27,19 @@ final class Request implements Export.Answer {
   /** Number of bytes of a write that have not arrived yet. */
   int missingBytes;
 
-  /** Number of bytes that this request adds to the limits. */
+  /** The bytes charged to this request for flow control. */
   long countedBytes;
 
-  /** Buffer for the data of a read that is answered late, after room for the header. */
+  /** Buffer for a deferred read: space for the header, followed by the data. */
   ByteBuf reply;
 
-  /** List for the extents of a query that is answered late. */
+  /** Collects the extents of a deferred query. */
   ExtentList extents;
 
-  /** The next one in the queue of late answers. */
+  /** The next request in the queue of deferred replies. */
   Request next;
 
-  /** Time at which the export got the request, set by {@link ExportMeters}. */
+  /** Time at which the export received the request, set by {@link ExportMeters}. */
   long askedNanos;
 
   int error;
@@ -51,14 +51,13 @@ final class Request implements Export.Answer {
     this.connection = connection;
   }
 
-  /** Whether the request would change the volume. */
   boolean changes() {
     return command == NbdProtocol.WRITE
         || command == NbdProtocol.TRIM
         || command == NbdProtocol.WRITE_ZEROES;
   }
 
-  /** Takes the available part of the payload, without a copy if possible. */
+  /** Consumes the part of the payload that has arrived, without copying it if possible. */
   void receive(ByteBuf in) {
     int bytes = Math.min(in.readableBytes(), missingBytes);
     if (pieces.size() < PIECES_MAX) {
@@ -75,7 +74,6 @@ final class Request implements Export.Answer {
     return payload;
   }
 
-  /** Releases the memory of the request. */
   void release() {
     for (ByteBuf piece : pieces) piece.release();
     pieces.clear();
@@ -88,7 +86,7 @@ final class Request implements Export.Answer {
   @Override
   public void done(int error) {
     if (!answered.compareAndSet(false, true)) {
-      throw new IllegalStateException("the export answered command " + command + " twice");
+      throw new IllegalStateException("the export replied to command " + command + " twice");
     }
     this.error = error;
     connection.late(this);

@@ -1,17 +1,17 @@
 package io.backstay.nbd;
 
-/** Finds invalid requests before they reach the export. */
+/** Rejects invalid requests before they reach the export. */
 enum RequestCheck {
   GOOD(0, ""),
-  UNKNOWN_COMMAND(Errno.EINVAL, "there is no such command"),
-  UNKNOWN_FLAGS(Errno.EINVAL, "these flags do not go with this command"),
+  UNKNOWN_COMMAND(Errno.EINVAL, "unknown command"),
+  UNKNOWN_FLAGS(Errno.EINVAL, "these flags are not valid for this command"),
   NO_CONTEXT(Errno.EINVAL, "base:allocation was not negotiated"),
-  NOT_EMPTY(Errno.EINVAL, "a flush has neither offset nor length"),
-  EMPTY(Errno.EINVAL, "its length is 0"),
-  TOO_LONG(Errno.EINVAL, "it is longer than the block size constraints allow"),
-  MISALIGNED(Errno.EINVAL, "offset and length are multiples of the smallest block size"),
-  OUTSIDE(Errno.EINVAL, "it reaches beyond the end of the export"),
-  NO_SPACE(Errno.ENOSPC, "it reaches beyond the end of the export"),
+  NOT_EMPTY(Errno.EINVAL, "a flush must not have an offset or a length"),
+  EMPTY(Errno.EINVAL, "the request length is 0"),
+  TOO_LONG(Errno.EINVAL, "the request is longer than the block size constraints allow"),
+  MISALIGNED(Errno.EINVAL, "offset and length must be multiples of the minimum block size"),
+  OUTSIDE(Errno.EINVAL, "the request extends beyond the end of the export"),
+  NO_SPACE(Errno.ENOSPC, "the request extends beyond the end of the export"),
   READ_ONLY(Errno.EPERM, "the export is read-only");
 
   final int errno;
@@ -22,7 +22,7 @@ enum RequestCheck {
     this.text = text;
   }
 
-  /** The results of the negotiation that decide which requests are valid. */
+  /** The negotiated settings that determine which requests are valid. */
   record Terms(boolean structured, boolean extents, int requestBytesMax) {}
 
   static RequestCheck of(Request request, Export export, Terms terms) {
@@ -44,7 +44,7 @@ enum RequestCheck {
     long length = request.lengthBytes;
     if (length == 0) return EMPTY;
     long size = export.sizeBytes();
-    // Unsigned offsets of 2^63 and more are negative here.
+    // Unsigned offsets of 2^63 or more appear negative here.
     if (offset < 0 || offset > size || length > size - offset) {
       boolean fills =
           request.command == NbdProtocol.WRITE || request.command == NbdProtocol.WRITE_ZEROES;

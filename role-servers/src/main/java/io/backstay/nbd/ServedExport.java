@@ -8,21 +8,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An export with its connections, all on one event loop. Requests are processed in the order in
- * which they were read, also across connections (rule L8).
+ * An export and its connections, all on one event loop. Requests are processed in the order in
+ * which they were read, even across connections (rule L8).
  *
- * <p>A client that lost its connection reconnects and writes again. After that, no request from the
- * old connection may be processed. Otherwise, an old write could overwrite a newer one:
+ * <p>A client that loses its connection reconnects and writes again. After that, no request from
+ * the old connection may be processed, because an old write could overwrite a newer one:
  *
  * <ul>
- *   <li>If a client of this machine has disconnected, all that it sent is already in the socket. So
- *       a new connection is admitted only after all requests that had arrived on older connections
- *       were processed. Connections of a stopped client are not waited for. If the new connection
- *       then writes, and the stopped client continues with an older write, the old connection is
- *       closed.
- *   <li>Requests of a client on another machine may still be in the network for minutes. So the
- *       first write on a connection closes each older connection, if one of the two is from another
- *       machine.
+ *   <li>When a local client disconnects, everything it sent is already in the socket. A new
+ *       connection is therefore admitted only after all requests received on older connections have
+ *       been processed. The server does not wait for stalled clients. If the new connection then
+ *       writes, and the stalled client resumes with an older write, the old connection is closed.
+ *   <li>Requests from a remote client may remain in the network for minutes. The first write on a
+ *       connection therefore closes every older connection, unless both connections are local.
  * </ul>
  */
 final class ServedExport {
@@ -44,15 +42,14 @@ final class ServedExport {
   private long keptRequests;
   private boolean closing;
 
-  /** A connection that waits for its admission. */
   interface Newcomer {
-    /** Returns false if the client has disconnected meanwhile. */
+    /** Returns false if the client has since disconnected. */
     boolean stillThere();
 
     /** Tells the client that it is admitted. */
     Transmission letIn();
 
-    /** Called after the connection was added: its requests are read from here on. */
+    /** Called after the connection has been added, to start reading its requests. */
     void begin();
 
     void refuse();
@@ -67,8 +64,8 @@ final class ServedExport {
   }
 
   /**
-   * Reserves a place for one more client, if there is one. The place is free again when the socket
-   * is closed. Any thread may call this, before {@link #enter}.
+   * Reserves a slot for one more client, if available. The slot is released when the socket closes.
+   * Call this before {@link #enter}, from any thread.
    */
   boolean takePlace(Channel socket, int max) {
     if (places.incrementAndGet() > max) {
@@ -79,7 +76,7 @@ final class ServedExport {
     return true;
   }
 
-  /** One admission at a time, so that each new connection takes all earlier ones into account. */
+  /** Admits connections one at a time, so that each admission sees all earlier connections. */
   void enter(Newcomer newcomer) {
     newcomers.add(newcomer);
     if (newcomers.size() == 1) next();
@@ -124,13 +121,12 @@ final class ServedExport {
 
   /**
    * Whether writes are acknowledged only when they are durable (rule L1): a client that survives a
-   * loss of power of this machine must not lose acknowledged writes.
+   * power loss on this host must not lose acknowledged writes.
    */
   boolean durableFor(Client client) {
     return !client.near() && writeCache == WriteCache.DURABLE;
   }
 
-  /** The offered features, as NBD transmission flags. */
   int flagsFor(Client client, boolean structured) {
     int flags =
         NbdProtocol.HAS_FLAGS
@@ -162,10 +158,7 @@ final class ServedExport {
     return clients;
   }
 
-  /**
-   * Accepts no more clients. The future completes when all requests are answered and all clients
-   * have disconnected.
-   */
+  /** Accepts no more clients. Completes once all requests are answered and all clients are gone. */
   CompletableFuture<Void> close() {
     loop.events()
         .execute(() -> {

@@ -8,8 +8,9 @@ import io.netty.channel.RecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
 
 /**
- * Chooses the buffers into which a socket is read: its own ones during the negotiation and for TLS,
- * which may write after the data, and otherwise those of the event loop.
+ * Allocates a socket's read buffers. Private buffers are used during the negotiation and for TLS,
+ * because TLS may write past the end of the data. Otherwise, the event loop's shared buffers are
+ * used.
  */
 final class SocketReads implements RecvByteBufAllocator {
   private final AdaptiveRecvByteBufAllocator own =
@@ -17,7 +18,7 @@ final class SocketReads implements RecvByteBufAllocator {
   private ReadMemory shared;
   private long bytes;
 
-  /** Switches to the shared buffers. To be called on their event loop. */
+  /** Switches to the shared buffers. Must be called on their event loop. */
   void share(ReadMemory memory) {
     shared = memory;
   }

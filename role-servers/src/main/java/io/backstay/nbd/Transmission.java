@@ -13,22 +13,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The second phase of a connection: it reads requests and sends answers. Every read and write takes
- * this path. The methods are in the order of their use. All of them run on the event loop of the
- * export.
+ * The second phase of a connection: reading requests and sending replies. Every read and write
+ * takes this path. The methods appear in the order in which they are used. All of them run on the
+ * event loop of the export.
  *
- * <p><b>In.</b> {@link #channelRead} gets the data of one read from the socket: many small
+ * <p><b>Input.</b> {@link #channelRead} gets the data of one read from the socket: many small
  * requests, or a part of a large one. The payload of a write is not copied: its parts stay in the
  * memory in which they arrived.
  *
- * <p><b>Over.</b> {@link #handOver} gives the request to the export. The export either completes it
- * before the call returns, or keeps it and answers later from its own thread ({@link LateAnswers}).
+ * <p><b>Handover.</b> {@link #handOver} gives the request to the export. The export either
+ * completes it before the call returns, or keeps it and answers later from its own thread ({@link
+ * LateAnswers}).
  *
- * <p><b>Out.</b> Answers are collected ({@link ReplyMemory}) and sent once per batch: by {@link
- * #channelReadComplete} for requests that were completed at once, by {@link #settle} for the
- * others.
+ * <p><b>Output.</b> Replies are collected ({@link ReplyMemory}) and sent once per batch: by {@link
+ * #channelReadComplete} for requests that were completed immediately, and by {@link #settle} for
+ * the others.
  *
- * <p><b>Limits.</b> After each batch {@link Intake} decides whether to continue reading from the
+ * <p><b>Limits.</b> After each batch, {@link Intake} decides whether to continue reading from the
  * socket.
  */
 final class Transmission extends ChannelInboundHandlerAdapter {
@@ -54,10 +55,10 @@ final class Transmission extends ChannelInboundHandlerAdapter {
   /** A write whose payload is not complete, or null. */
   private Request writing;
 
-  /** An object for reuse by the next request; null if the export kept the last one. */
+  /** A request object for reuse; null if the export deferred its reply to the last request. */
   private Request spare;
 
-  /** Received data that were not processed yet, because too many requests wait for answers. */
+  /** Received data that is held back because too many requests are awaiting replies. */
   private ByteBuf held = Unpooled.EMPTY_BUFFER;
 
   private boolean wrote;
@@ -75,7 +76,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     this.intake = intake;
   }
 
-  // ---- in
+  // ---- input
 
   @Override
   public void channelRead(ChannelHandlerContext from, Object message) throws BadClientException {
@@ -86,7 +87,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     else takeAll(in);
   }
 
-  /** Processes the received data until no further request may begin. Holds the rest. */
+  /** Processes received data until a limit blocks the next request, and holds back the rest. */
   private void takeAll(ByteBuf in) throws BadClientException {
     held = Unpooled.EMPTY_BUFFER;
     meters.lookAtClock();
@@ -106,8 +107,8 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     return held.isReadable();
   }
 
-  /** Processes the held data: there is room again. */
-  void goOn() {
+  /** Processes the held-back data once there is capacity again. */
+  void resume() {
     if (over) return;
     try {
       takeAll(held);
@@ -136,7 +137,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
   private void request(ByteBuf head) throws BadClientException {
     int magic = head.readInt();
     if (magic != NbdProtocol.REQUEST_MAGIC) {
-      throw new BadClientException("no request begins with %08x".formatted(magic));
+      throw new BadClientException("invalid request magic %08x".formatted(magic));
     }
     Request request = spare == null ? new Request(this) : spare;
     spare = null;
@@ -177,12 +178,12 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     handOver(request);
   }
 
-  // ---- over
+  // ---- handover
 
   private void handOver(Request request) {
     if (request.changes() && intake.backlog().isOvertaken()) {
       request.release();
-      cut("a newer connection wrote before this client continued");
+      cut("a newer connection has written to the export in the meantime");
       return;
     }
     handedOver = true;
@@ -199,7 +200,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     switch (request.command) {
       case NbdProtocol.READ -> read(request);
       case NbdProtocol.BLOCK_STATUS -> extents(request);
-      // Nothing to do: reads never need a cache.
+      // Nothing to do: the CACHE request is only a hint.
       case NbdProtocol.CACHE -> answered(request, Export.DONE);
       case NbdProtocol.FLUSH -> answered(request, export.flush(request));
       default -> change(request);
@@ -230,7 +231,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
         });
   }
 
-  /** Sends the answer to a request that gets only a cookie and an error code. */
+  /** Sends a reply that consists of only a cookie and an error code. */
   private void answered(Request request, int result) {
     if (result == Export.LATER) {
       kept(request);
@@ -283,7 +284,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     finished(request, result);
   }
 
-  // ---- out
+  // ---- output
 
   /** The end of a batch. */
   @Override
@@ -327,7 +328,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     if (!over) intake.decide();
   }
 
-  // ---- beginning and end
+  // ---- opening and closing
 
   @Override
   public void handlerAdded(ChannelHandlerContext added) {
@@ -336,7 +337,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     intake.begin(added.channel(), this);
   }
 
-  /** Accepts no more requests. Closes the connection after the last answer. */
+  /** Stops accepting requests, and closes the connection after the last reply. */
   void leave() {
     if (over || leaving) return;
     leaving = true;
@@ -346,16 +347,14 @@ final class Transmission extends ChannelInboundHandlerAdapter {
   private void leaveNow() {
     over();
     context.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
-    // Limits the wait for a client that does not read its last answers.
+    // Limits the wait for a client that does not read its last replies.
     context.executor().schedule(() -> context.close(), LINGER_SECONDS, TimeUnit.SECONDS);
   }
 
-  /**
-   * Closes the connection at once. Requests that were not given to the export yet are discarded.
-   */
+  /** Closes the connection immediately, discarding requests not yet passed to the export. */
   void cut(String reason) {
     if (over) return;
-    LOG.warn("connection of {} to {} closed: {}", client.name(), export.name(), reason);
+    LOG.warn("connection from {} to {} closed: {}", client.name(), export.name(), reason);
     over();
     answers.flush();
     context.close();
@@ -363,7 +362,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelInactive(ChannelHandlerContext from) {
-    if (middle()) cut("it ended in the middle of a request");
+    if (middle()) cut("the client disconnected in the middle of a request");
     over();
   }
 
@@ -374,7 +373,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
   @Override
   public void exceptionCaught(ChannelHandlerContext from, Throwable cause) {
     boolean ours = cause instanceof RuntimeException && !(cause instanceof DecoderException);
-    if (ours) LOG.error("while serving {} to {}", export.name(), client.name(), cause);
+    if (ours) LOG.error("error while serving {} to {}", export.name(), client.name(), cause);
     cut(DisconnectReason.of(cause));
   }
 

@@ -13,15 +13,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
-/**
- * Serves each volume on its own Unix socket, {@code NAME.sock}, in a directory that only its owner
- * can access.
- */
+/** Serves each volume on its own Unix socket, {@code NAME.sock}, in an owner-only directory. */
 public final class UnixDoor implements VolumeDoor, AutoCloseable {
-  /** Longest path that fits into the sockaddr_un of all clients, including those in Java. */
+  /** Longest path that fits into sockaddr_un for all clients, including Java clients. */
   private static final int PATH_BYTES_MAX = 105;
 
-  /** Enough to distinguish volumes, and for the temporary name of a socket. */
+  /** Long enough to distinguish volumes and to hold a socket's temporary name. */
   private static final int NAME_CHARACTERS_MIN = 12;
 
   private static final String SUFFIX = ".sock";
@@ -31,10 +28,10 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
   private final Map<String, NbdListener> listeners = new ConcurrentHashMap<>();
 
   /**
-   * @param limits for all served volumes together
-   * @param credentials for clients with TLS; operators may use all volumes
-   * @param operators accepts the keys of present operators
-   * @throws IOException with the name of the missing or wrong credentials file
+   * @param limits shared by all served volumes
+   * @param credentials for TLS clients; operators may use all volumes
+   * @param operators tests whether a key belongs to a current operator
+   * @throws IOException naming the missing or invalid credentials file
    */
   public UnixDoor(
       Path directory,
@@ -48,7 +45,7 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
     this.server = new NbdServer(time, limits, registry, credentials, operators);
   }
 
-  /** Serves all volumes at this address, too, but only for clients with a certificate. */
+  /** Also serves all volumes at this address, but only to clients with a certificate. */
   public void listen(String address) throws IOException {
     server.listenTcp(address, export -> true);
   }
@@ -72,12 +69,12 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
     }
   }
 
-  /** The path of the socket: the volume's name, shortened if it is too long. */
+  /** The socket's path, based on the volume's name, which is shortened if necessary. */
   private Path socket(String volume) throws IOException {
     int room = PATH_BYTES_MAX - directory.resolve(SUFFIX).toString().length();
     if (room < Math.min(volume.length(), NAME_CHARACTERS_MIN)) {
       throw new IOException(
-          "cannot serve %s in %s: the path of a socket has at most %d characters. Keep the group in a directory with a shorter path"
+          "cannot serve %s in %s: a socket path is limited to %d characters. Use a group directory with a shorter path"
               .formatted(volume, directory, PATH_BYTES_MAX));
     }
     return directory.resolve(Names.shortened(volume, room) + SUFFIX);

@@ -17,8 +17,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
 
 /**
- * The file by which clients find a Unix socket. It gets its name only when its mode is right and
- * the server listens: it is first created in a private directory and then renamed. The file of a
+ * The file through which clients find a Unix socket. It is created in a private directory, and
+ * renamed into place only once its mode is correct and the server is listening. A file left by a
  * dead server is replaced.
  */
 final class UnixSocketFile {
@@ -28,7 +28,6 @@ final class UnixSocketFile {
   private final Path path;
   private final Object identity;
 
-  /** Binds a socket to a path and listens. */
   interface Bind {
     void at(Path path) throws IOException;
   }
@@ -39,7 +38,7 @@ final class UnixSocketFile {
   }
 
   /**
-   * @throws BindException if another server uses the path, or if it is not a socket
+   * @throws BindException if another server uses the path, or if the path is not a socket
    */
   static UnixSocketFile create(Path wanted, Time time, Bind bind) throws IOException {
     Path path = wanted.toAbsolutePath();
@@ -67,7 +66,7 @@ final class UnixSocketFile {
     int bytes = path.toString().getBytes(StandardCharsets.UTF_8).length;
     if (bytes <= PATH_BYTES_MAX) return;
     throw new BindException(
-        "the path of the socket %s has %d bytes, at most %d are possible: choose a shorter directory"
+        "the socket path %s is %d bytes long, but the limit is %d; choose a directory with a shorter path"
             .formatted(path, bytes, PATH_BYTES_MAX));
   }
 
@@ -80,7 +79,8 @@ final class UnixSocketFile {
     }
     try (SocketChannel living = SocketChannel.open(UnixDomainSocketAddress.of(path))) {
       throw new BindException(
-          "another server listens at %s: %s".formatted(path, living.getRemoteAddress()));
+          "another server is already listening on %s: %s"
+              .formatted(path, living.getRemoteAddress()));
     } catch (ConnectException nobodyListens) {
       // The file belongs to a dead server and can be replaced.
     }

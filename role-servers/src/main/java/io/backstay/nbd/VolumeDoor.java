@@ -3,7 +3,7 @@ package io.backstay.nbd;
 import java.io.IOException;
 import java.util.List;
 
-/** Makes volumes of a storage, or exports of an archive, available to clients. */
+/** Makes a storage server's volumes or an archive's exports available to clients. */
 public interface VolumeDoor {
   /**
    * Serves the volume until it is closed.
@@ -13,11 +13,11 @@ public interface VolumeDoor {
   String open(Export export) throws IOException;
 
   /**
-   * Answers the open requests, disconnects the clients, and stops serving the volume. Does nothing
-   * if it is not served.
+   * Answers the outstanding requests, disconnects the clients, and stops serving the volume. Does
+   * nothing if it is not served.
    */
   void close(String volume);
 
-  /** The connected clients, in words for people. */
+  /** Human-readable descriptions of the connected clients. */
   List<String> clients(String volume);
 }

@@ -1,16 +1,10 @@
 package io.backstay.nbd;
 
-/**
- * Decides when a write from another machine is acknowledged: at once, or when it is durable (rule
- * L1).
- */
+/** Whether remote writes are acknowledged immediately or only once durable (rule L1). */
 public enum WriteCache {
-  /** When it is durable, because the client survives a loss of power of this machine. */
+  /** Acknowledge only durable writes: the client keeps running if this host loses power. */
   DURABLE,
 
-  /**
-   * When it is in the volume, as for clients of this machine. The volume's owner has to choose
-   * this.
-   */
+  /** Acknowledge once the write is in the volume, as for local clients. The owner must opt in. */
   VOLATILE
 }

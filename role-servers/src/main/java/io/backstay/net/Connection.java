@@ -26,29 +26,30 @@ import org.slf4j.LoggerFactory;
  * The part of an authenticated connection that runs on the event loop.
  *
  * <p><b>Reading.</b> The socket is read only on request. If the queue is full or there is no memory
- * for a payload, received bytes wait in {@code unread}. This is at most the result of one read. A
- * frame must be complete in time, and the frames of one member use only a part of the memory (rule
- * U9).
+ * for a payload, received bytes wait in {@code unread}. That buffer holds the data of at most one
+ * read. A frame must complete within a timeout, and one member's frames may use only part of the
+ * memory (rule U9).
  *
- * <p>Frames that are read ahead never take the last memory. It is kept for connections whose
- * receiver is waiting, because the other receivers may in turn be waiting for that one (rule G7).
+ * <p>Frames that are read ahead never use up all the memory. Some memory is reserved for
+ * connections whose receiver is waiting, because other receivers may depend on that receiver's
+ * progress (rule G7).
  *
- * <p><b>End.</b> Invalid data end this connection, but nothing else. One line in the log names the
- * peer and the reason (rule K7). When the peer closes the connection, all frames that have arrived
- * are still delivered.
+ * <p><b>Closing.</b> Invalid data closes this connection and affects nothing else. One line in the
+ * log names the peer and the reason (rule K7). When the peer closes the connection, all frames that
+ * have arrived are still delivered.
  */
 final class Connection extends ChannelInboundHandlerAdapter implements NettyChannel.Wire {
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
 
-  /** A payload is given to TLS in parts of this size. The progress is counted for each part. */
+  /** Payloads are passed to TLS in parts of this size; progress is counted per part. */
   private static final int PIECE_BYTES = 256 * 1024;
 
   private static final int OVER = -1;
 
   /**
-   * Of all connections of a process.
+   * Quotas shared by all connections of a process.
    *
-   * @param heads decoded, they need many times their size
+   * @param heads limits frame heads, which take many times their wire size once decoded
    */
   record Quotas(MemberQuota heads, MemberQuota payloads) {}
 
@@ -65,27 +66,24 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
   private final ArrayDeque<ByteBuf> unread = new ArrayDeque<>();
   private final AtomicInteger payloadsHeld = new AtomicInteger();
 
-  /** Of frames that nobody has received yet; {@link #OVER} after the end. */
+  /** Total head size of frames awaiting a receiver; {@link #OVER} once the connection ends. */
   private final AtomicInteger headBytes = new AtomicInteger();
 
-  /** One object, so that it is registered only once while the connection is starved. */
+  /** A single instance, so that it is registered only once per wait for memory. */
   private final Runnable retry = this::memoryIsFree;
 
   private Optional<String> ending = Optional.empty();
   private Optional<ScheduledFuture<?>> frameWatch = Optional.empty();
 
-  /** Since then, a frame that was begun is not complete. */
+  /** When the current incomplete frame began to arrive. */
   private long frameNanos;
 
-  /** Taken from the quota for a payload for which there is no memory yet. */
+  /** Bytes claimed from the quota for a payload that is still waiting for memory. */
   private int claimedBytes;
 
   private boolean starved;
   private boolean over;
 
-  /**
-   * @param certificate of the peer
-   */
   Connection(
       Channel socket,
       Peer peer,
@@ -150,22 +148,19 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
 
   @Override
   public void readOn() {
-    onLoop(this::goOn);
+    onLoop(this::resume);
   }
 
-  /**
-   * Runs the task on the event loop. Does nothing if the loop has ended, because then all
-   * connections are closed.
-   */
+  /** Runs the task on the event loop, unless the loop has shut down and closed all connections. */
   private void onLoop(Runnable task) {
     try {
       socket.eventLoop().execute(task);
     } catch (RejectedExecutionException networkIsClosed) {
-      LOG.debug("{} after the network was closed", who());
+      LOG.debug("{}: task dropped because the network is closed", who());
     }
   }
 
-  private void goOn() {
+  private void resume() {
     drain();
     readMore();
   }
@@ -184,7 +179,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
     return !starved && !channel.full();
   }
 
-  /** Makes frames from the received bytes, until there are no more or no more room. */
+  /** Decodes frames until the received bytes or the available memory run out. */
   private void drain() {
     try {
       while (!over && mayRead()) {
@@ -202,7 +197,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
     }
   }
 
-  /** Time in which we could not read does not count. */
+  /** Enforces the frame timeout, excluding any time when this side could not read. */
   private void judgeFrame() {
     if (reader.betweenFrames() || !mayRead()) frameNanos = time.nanos();
     else if (time.nanos() - frameNanos >= limits.frame().toNanos())
@@ -275,7 +270,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
   private void memoryIsFree() {
     onLoop(() -> {
       starved = false;
-      goOn();
+      resume();
     });
   }
 
@@ -300,10 +295,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
     socket.flush();
   }
 
-  /**
-   * A frame that is being sent. Its payload is closed when the last part was sent, or when the
-   * connection is lost.
-   */
+  /** A frame being sent. Its payload is closed once it is fully sent or the connection is lost. */
   private final class Departure {
     private final Payload payload;
     private int piecesLeft;
@@ -325,17 +317,17 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
   }
 
   private void ping() {
-    // No ping is needed while other data wait to be sent.
+    // No ping is needed while other data is waiting to be sent.
     if (!socket.isWritable()) return;
     heartbeat.sent();
     socket.writeAndFlush(Unpooled.wrappedBuffer(FrameCodec.keepAlive()));
   }
 
-  // ---- the end
+  // ---- shutdown
 
   @Override
   public void close() {
-    onLoop(() -> finish("closed on this side"));
+    onLoop(() -> finish("closed locally"));
   }
 
   @Override
@@ -361,7 +353,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements NettyChan
     else fail(DisconnectReason.of(cause));
   }
 
-  /** Ends the connection because of an error of the peer. */
   private void fail(String reason) {
     if (over) return;
     LOG.warn("connection with {} closed: {}", who(), reason);

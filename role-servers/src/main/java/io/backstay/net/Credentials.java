@@ -11,8 +11,8 @@ import java.security.cert.X509Certificate;
 import java.util.Objects;
 
 /**
- * The certificate of a process, and the CA with which it checks others (rule K5). Changed files are
- * read again, so a renewed certificate needs no restart.
+ * The certificate of a process, and the CA that it uses to verify peers (rule K5). Changed files
+ * are reloaded, so a renewed certificate needs no restart.
  *
  * @param certificate PEM
  * @param key PEM, PKCS#8
@@ -26,7 +26,7 @@ public record Credentials(String group, Path certificate, Path key, Path ca) {
     Objects.requireNonNull(ca, "ca");
   }
 
-  /** Changes whenever one of the files changes. */
+  /** A value that changes whenever one of the files changes. */
   String stamp() throws IOException {
     return stamp(certificate) + stamp(key) + stamp(ca);
   }

@@ -1,7 +1,9 @@
 package io.backstay.net;
 
+import io.netty.channel.ConnectTimeoutException;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.SslHandshakeTimeoutException;
 import java.io.IOException;
 import java.net.NoRouteToHostException;
 import java.nio.channels.ClosedChannelException;
@@ -16,11 +18,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 
-/** Explains why a connection has failed, for people who read the log. */
+/** Produces a human-readable reason for a connection failure, for the log. */
 public final class DisconnectReason {
   private static final int DEPTH_MAX = 16;
 
-  /** The messages of BoringSSL and the JDK. */
+  /** How BoringSSL and the JDK report a missing client certificate. */
   private static final List<String> NO_CERTIFICATE =
       List.of("PEER_DID_NOT_RETURN_A_CERTIFICATE", "Empty client certificate chain");
 
@@ -36,24 +38,27 @@ public final class DisconnectReason {
             ? decoder.getCause()
             : thrown;
     if (outer instanceof NotSslRecordException) return "it does not speak TLS";
+    if (outer instanceof ConnectTimeoutException || outer instanceof SslHandshakeTimeoutException)
+      return "the request timed out";
     if (outer instanceof NoRouteToHostException)
       return "its host does not answer"; // Netty's message is "null: ..."
-    if (outer instanceof ClosedChannelException) return "it closed the connection without a reason";
+    if (outer instanceof ClosedChannelException)
+      return "it closed the connection without giving a reason";
     Optional<Throwable> refused = certificateFailure(outer);
     if (refused.isPresent()) {
-      return "its certificate is refused: %s: %s"
+      return "its certificate was rejected: %s: %s"
           .formatted(refused.get().getClass().getSimpleName(), text(refused.get()));
     }
     String text = text(outer);
     if (NO_CERTIFICATE.stream().anyMatch(text::contains)) {
-      return "it showed no certificate of this group's CA";
+      return "it presented no certificate from this group's CA";
     }
     return text.toLowerCase(Locale.ROOT).contains("alert")
-        ? "it refuses the connection: " + text
+        ? "it refused the connection: " + text
         : text;
   }
 
-  /** The innermost exception of the chain that is about a certificate. */
+  /** The innermost certificate-related exception in the chain of causes. */
   private static Optional<Throwable> certificateFailure(Throwable outer) {
     return Stream.iterate(outer, Objects::nonNull, Throwable::getCause)
         .limit(DEPTH_MAX)
@@ -68,10 +73,7 @@ public final class DisconnectReason {
     return system.matches() ? system.group(1).toLowerCase(Locale.ROOT) : thrown.getMessage();
   }
 
-  /**
-   * Whether the connection was only interrupted, by a reset or timeout. This is no fault of the
-   * peer.
-   */
+  /** Whether the failure is just a reset or timeout, rather than the peer's fault. */
   public static boolean isCut(Throwable thrown) {
     return thrown instanceof IOException && !(thrown instanceof SSLException);
   }

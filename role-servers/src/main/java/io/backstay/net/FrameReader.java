@@ -11,8 +11,8 @@ import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 
 /**
- * Converts the received bytes of one connection to frames. The header is checked before any of the
- * body is stored. A payload is received directly into one buffer of its final size. Only for the
+ * Decodes the bytes received on one connection into frames. The header is checked before any of the
+ * body is stored. A payload is received directly into one buffer of its final size. Use only on the
  * event loop.
  */
 final class FrameReader {
@@ -21,20 +21,18 @@ final class FrameReader {
   private final ByteBuffer header = ByteBuffer.allocate(FrameCodec.HEADER_BYTES);
   private Step step = new Header();
 
-  /** The part of a frame that is being received. */
   private sealed interface Step {}
 
   private record Header() implements Step {}
 
-  /** The header has arrived. There is no room for the head yet. */
+  /** The header has arrived, but there is no memory for the head yet. */
   private record Announced(FrameCodec.Header header) implements Step {}
 
   private record Prefix(FrameCodec.Header header, ByteBuffer bytes) implements Step {}
 
-  /** Only the payload is missing, of which these bytes are a view. */
+  /** Only the payload is missing. {@code bytes} is a view of its buffer. */
   private record Body(ReceivedFrame arrival, ByteBuffer bytes) implements Step {}
 
-  /** The result of one step. */
   private sealed interface Progress {}
 
   private record Needs() implements Progress {}
@@ -44,8 +42,9 @@ final class FrameReader {
   private record Complete(ReceivedFrame arrival) implements Progress {}
 
   /**
-   * @param heads whether there is room for a head of this size now
-   * @param memory returns a buffer for a payload of this size, or nothing if there is no memory now
+   * @param heads tests whether memory is available for a head of a given size
+   * @param memory returns a buffer for a payload of a given size, or empty if no memory is
+   *     available
    */
   FrameReader(IntPredicate heads, IntFunction<Optional<PayloadMemory.Lease>> memory) {
     this.heads = heads;
@@ -53,8 +52,8 @@ final class FrameReader {
   }
 
   /**
-   * Reads until a frame is complete, or until there are no more bytes or no memory for the frame.
-   * Keep-alive frames are skipped.
+   * Reads until a frame is complete, the input runs out, or there is no memory for the frame. Skips
+   * keep-alive frames.
    */
   Optional<ReceivedFrame> read(ByteBuf in) throws IOException {
     while (true) {
@@ -125,7 +124,7 @@ final class FrameReader {
     return !buffer.hasRemaining();
   }
 
-  /** Whether no frame is incomplete, so that the connection may end here. */
+  /** Whether the reader is between frames, where the connection may close cleanly. */
   boolean betweenFrames() {
     return step instanceof Header && header.position() == 0;
   }

@@ -9,14 +9,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Detects within {@link Limits#silence} that a peer is gone without closing the connection: the
- * network is interrupted, or its process or machine has stopped. Each side sends at least a
- * keep-alive frame three times during that time. While this side does not read, because earlier
- * frames still wait, the peer is not judged.
+ * Detects a peer that disappeared without closing the connection, for example after a network,
+ * process or host failure. Detection takes at most {@link Limits#silence}. Each side sends at least
+ * three frames in that period, using keep-alives if necessary. The timeout is suspended while a
+ * full queue keeps this side from reading.
  *
- * <p>TCP's keep-alive is not enough: it pauses while there are unacknowledged data, and
- * TCP_USER_TIMEOUT also disconnects a peer that only reads nothing for a while. To be used only on
- * the event loop.
+ * <p>TCP keep-alive is not enough: it pauses while there is unacknowledged data, and
+ * TCP_USER_TIMEOUT also disconnects a peer that merely stops reading for a while. Use only on the
+ * event loop.
  */
 final class Heartbeat {
   private final Time time;
@@ -31,7 +31,7 @@ final class Heartbeat {
 
   /**
    * @param ping sends a keep-alive frame
-   * @param gone gets the reason why the peer counts as gone
+   * @param gone receives the reason why the peer is considered dead
    */
   Heartbeat(Time time, Duration silence, Runnable ping, Consumer<String> gone) {
     this.time = time;
@@ -70,7 +70,8 @@ final class Heartbeat {
 
   private void beat() {
     long now = time.nanos();
-    // This process itself was stopped. Data that the peer sent meanwhile still wait in the socket.
+    // This process itself was paused. Data that the peer sent in the meantime is still in the
+    // socket.
     if (now - beatNanos > silence.dividedBy(2).toNanos()) heardNanos = now;
     beatNanos = now;
     if (now - sentNanos >= silence.dividedBy(3).toNanos()) ping.run();

@@ -14,7 +14,7 @@ public record HostPort(String host, int port) {
   }
 
   /**
-   * @throws IOException if this is not an address
+   * @throws IOException if the text is not a valid address
    */
   public static HostPort parse(String address) throws IOException {
     int colon = address.lastIndexOf(':');
@@ -32,7 +32,7 @@ public record HostPort(String host, int port) {
 
   private static IOException malformed(String address) {
     return new IOException(
-        "'%s' is not an address: expected host:port, or [v6]:port".formatted(address));
+        "'%s' is not a valid address: expected host:port or [v6]:port".formatted(address));
   }
 
   public static HostPort of(InetSocketAddress address) {

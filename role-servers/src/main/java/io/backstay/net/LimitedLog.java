@@ -5,12 +5,9 @@ import io.backstay.seam.Time;
 import java.time.Duration;
 import org.slf4j.Logger;
 
-/**
- * Limits warnings that any peer of a port can cause to a number per minute, so that nobody can fill
- * the log (rule U6).
- */
+/** Rate-limits a port's warnings per minute, so that peers cannot flood the log (rule U6). */
 public final class LimitedLog {
-  /** For messages that name a single peer. */
+  /** The limit for warnings that name a single peer. */
   public static final int LINES = 100;
 
   private static final long WINDOW_NANOS = Duration.ofMinutes(1).toNanos();
@@ -46,6 +43,6 @@ public final class LimitedLog {
       omitted = 0;
     }
     if (before == 0) log.warn("{}", line);
-    else log.warn("{} ({} similar lines were omitted before)", line, before);
+    else log.warn("{} ({} earlier similar lines were omitted)", line, before);
   }
 }

@@ -3,19 +3,20 @@ package io.backstay.net;
 import java.time.Duration;
 
 /**
- * Limits for the memory and the waiting times of a network.
+ * Memory limits and timeouts of a network.
  *
- * @param connect maximum time to connect by TCP
- * @param silence a peer that has sent nothing for this time counts as gone; this side sends
- *     something three times during this time. A frame must be complete within eight times as long
- * @param connections maximum number of members for one listener; the same number of connections may
- *     still be unauthenticated
- * @param accepted authenticated connections that wait for {@code accept}
- * @param queuedBytes of frames in the queue of one channel: at this limit, the socket is not read
- *     any more
- * @param sendingBytes of one channel that the socket has not taken yet: at this limit, {@code send}
- *     waits
- * @param payloadBytes of received payloads that are not closed yet, for all channels together
+ * @param connect TCP connect timeout
+ * @param silence a peer that sends nothing for this long is considered dead; this side sends at
+ *     least three frames in that period. A frame must complete within eight times this duration
+ * @param connections maximum number of member connections per listener; the same limit applies
+ *     separately to unauthenticated connections
+ * @param accepted maximum number of authenticated connections waiting for {@code accept}
+ * @param queuedBytes maximum size of the frames queued in one channel; at this limit, reading from
+ *     the socket stops
+ * @param sendingBytes maximum size of one channel's data that the socket has not accepted yet; at
+ *     this limit, {@code send} blocks
+ * @param payloadBytes maximum size of the received payloads that are still open, across all
+ *     channels
  */
 record Limits(
     Duration connect,
@@ -31,7 +32,7 @@ record Limits(
       new Limits(
           Duration.ofSeconds(5), Duration.ofSeconds(24), 512, 64, 8L << 20, 2L << 20, 24L << 20);
 
-  /** Enough for the largest frame over a slow line. */
+  /** Enough for the largest frame over a slow link. */
   Duration frame() {
     return silence.multipliedBy(8);
   }
@@ -45,7 +46,7 @@ record Limits(
         || queuedBytes < 1
         || sendingBytes < 1
         || payloadBytes < 1) {
-      throw new IllegalArgumentException("a limit below 1 lets nothing through");
+      throw new IllegalArgumentException("limits must be at least 1");
     }
   }
 }

@@ -9,14 +9,14 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The connections of members to one listener. If there are too many, one of the member that has the
- * most is closed. So no member can keep others out (rule U9). Thread-safe.
+ * The connections from group members to one listener. If there are too many, the member with the
+ * most connections loses one, so no member can lock others out (rule U9). Thread-safe.
  */
 final class MemberConnections<T> {
   private final int max;
   private final Guard lock = new Guard();
 
-  /** By name, oldest first. */
+  /** By member name, oldest connection first. */
   private final Map<String, Deque<T>> open = new HashMap<>();
 
   private int count;
@@ -25,10 +25,7 @@ final class MemberConnections<T> {
     this.max = max;
   }
 
-  /**
-   * Adds a connection. Returns the one that must be closed, if there are too many. That may be the
-   * new one.
-   */
+  /** Adds a connection. If there are now too many, returns one to close, possibly the new one. */
   Optional<T> add(String member, T newest) {
     try (var _ = lock.hold()) {
       open.computeIfAbsent(member, _ -> new ArrayDeque<>()).addLast(newest);
@@ -37,8 +34,8 @@ final class MemberConnections<T> {
           open.entrySet().stream()
               .max(
                   Comparator.comparingInt(
-                          (Map.Entry<String, Deque<T>> its) -> its.getValue().size())
-                      .thenComparing(its -> its.getKey().equals(member)))
+                          (Map.Entry<String, Deque<T>> entry) -> entry.getValue().size())
+                      .thenComparing(entry -> entry.getKey().equals(member)))
               .orElseThrow();
       T excess = most.getValue().getLast();
       removeFrom(most.getKey(), excess);
@@ -46,7 +43,7 @@ final class MemberConnections<T> {
     }
   }
 
-  /** Does nothing if the connection had to make room. */
+  /** Does nothing if the connection was already evicted. */
   void remove(String member, T closed) {
     try (var _ = lock.hold()) {
       removeFrom(member, closed);
@@ -54,9 +51,9 @@ final class MemberConnections<T> {
   }
 
   private void removeFrom(String member, T closed) {
-    Deque<T> its = open.get(member);
-    if (its == null || !its.remove(closed)) return;
+    Deque<T> own = open.get(member);
+    if (own == null || !own.remove(closed)) return;
     count--;
-    if (its.isEmpty()) open.remove(member);
+    if (own.isEmpty()) open.remove(member);
   }
 }

@@ -7,32 +7,27 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * Limits how much of a memory that all connections share can be in use for one member, over however
- * many connections (rule U9). Thread-safe.
- */
+/** Limits one member's share of a memory pool across all its connections (rule U9). Thread-safe. */
 final class MemberQuota {
   private final long bytesMax;
   private final Guard lock = new Guard();
   private final Map<String, Long> bytes = new HashMap<>();
   private final Set<Runnable> waiting = new LinkedHashSet<>();
 
-  /**
-   * @param bytesMax of one member
-   */
   MemberQuota(long bytesMax) {
     this.bytesMax = bytesMax;
   }
 
   /**
-   * Takes a part. If the member has no other part, it always gets this one. If the result is false,
-   * {@code whenFewer} is run once, as soon as it makes sense to ask again. It must not block.
+   * Claims bytes from the member's quota. This always succeeds if the member holds no other claim.
+   * On failure, {@code whenFewer} is called once, when a retry may succeed. The callback must not
+   * block.
    */
   boolean take(String member, int wantedBytes, Runnable whenFewer) {
     return take(member, wantedBytes, 0, whenFewer);
   }
 
-  /** The same, but only if {@code spareBytes} of the member's quota remain free. */
+  /** Like the method above, but succeeds only if {@code spareBytes} of the quota remain free. */
   boolean take(String member, int wantedBytes, int spareBytes, Runnable whenFewer) {
     try (var _ = lock.hold()) {
       long before = bytes.getOrDefault(member, 0L);

@@ -16,8 +16,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.Condition;
 
 /**
- * The interface between virtual threads and the event loop: a queue of received frames, the number
- * of bytes being sent, and the reason why the channel has ended, under one lock.
+ * The interface between virtual threads and the event loop. One lock guards the queue of received
+ * frames, the count of bytes being sent, and the reason why the channel ended.
  */
 final class NettyChannel implements Channel {
   private final Peer peer;
@@ -36,28 +36,30 @@ final class NettyChannel implements Channel {
 
   /** The event loop's side. Any thread may call its methods. */
   interface Wire {
-    /** The certificate of the other end. */
+
     X509Certificate certificate();
 
-    /** host:port of the other end. */
+    /** The peer's address, as host:port. */
     String remote();
 
     /**
-     * Writes prefix and payload. Reports the bytes that have {@linkplain NettyChannel#left left},
-     * and closes the payload at the end.
+     * Writes prefix and payload. Reports progress to {@link NettyChannel#left}, and closes the
+     * payload at the end.
      *
-     * @throws RejectedExecutionException if the event loop has ended; then the caller keeps the
-     *     payload
+     * @throws RejectedExecutionException if the event loop has shut down, in which case the caller
+     *     still owns the payload
      */
     void write(ByteBuffer prefix, Payload payload);
 
-    /** There is room for more frames again. */
+    /** Called when the queue can take more frames again. */
     void readOn();
 
-    /** A receiver now waits for the frame for which there was no memory. Does not block. */
+    /**
+     * Called when a receiver starts waiting for a frame that still needs memory. Does not block.
+     */
     void demanded();
 
-    /** A frame with a head of this size was taken from the queue. */
+    /** Called when a frame with a head of this size is taken from the queue. */
     void received(int headBytes);
 
     void close();
@@ -139,7 +141,7 @@ final class NettyChannel implements Channel {
 
   @Override
   public void close() {
-    end("closed on this side");
+    end("closed locally");
     discardArrivals();
     wire.close();
   }
@@ -169,7 +171,7 @@ final class NettyChannel implements Channel {
     arrival.frame().payload().close();
   }
 
-  /** Whether a receiver waits for the next frame. Otherwise, that frame would be read ahead. */
+  /** Whether a receiver is waiting for the next frame. If not, that frame counts as read-ahead. */
   boolean isDemanded() {
     try (var _ = lock.hold()) {
       return receiverWaits && queue.isEmpty();
@@ -184,7 +186,7 @@ final class NettyChannel implements Channel {
     }
   }
 
-  /** Whether the queue is full. Then the socket is not read until {@link Wire#readOn}. */
+  /** Whether the queue is full. If so, reading pauses until {@link Wire#readOn} is called. */
   boolean full() {
     try (var _ = lock.hold()) {
       return isFull();
@@ -195,7 +197,7 @@ final class NettyChannel implements Channel {
     return queuedBytes >= limits.queuedBytes();
   }
 
-  /** Called when this number of bytes was taken by the socket, or lost with it. */
+  /** Reports bytes that the socket has accepted or that were lost with the connection. */
   void left(long bytes) {
     try (var _ = lock.hold()) {
       sendingBytes -= bytes;
@@ -203,7 +205,7 @@ final class NettyChannel implements Channel {
     }
   }
 
-  /** Ends the channel: no frames arrive or can be sent any more. The first reason is kept. */
+  /** Ends the channel: no more frames can be received or sent. The first reason is kept. */
   void end(String reason) {
     try (var _ = lock.hold()) {
       if (over.isEmpty()) over = Optional.of(reason);

@@ -11,7 +11,7 @@ import java.util.concurrent.locks.Condition;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Authenticated connections that wait for {@link #accept}. */
+/** Authenticated connections that are waiting for {@link #accept}. */
 final class NettyListener implements Network.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(NettyListener.class);
 
@@ -51,7 +51,8 @@ final class NettyListener implements Network.Listener {
   public Channel accept() throws ChannelClosedException, InterruptedException {
     try (var _ = lock.holdInterruptibly()) {
       while (!closed && waiting.isEmpty()) changed.await();
-      if (closed) throw new ChannelClosedException("nobody listens at " + address + " any more");
+      if (closed)
+        throw new ChannelClosedException("nothing is listening on " + address + " any more");
       return waiting.remove();
     }
   }
@@ -62,7 +63,6 @@ final class NettyListener implements Network.Listener {
     return new Accepting(socket);
   }
 
-  /** The result of the handshake for the accepting side. */
   private final class Accepting implements Handshake.Outcome {
     private final io.netty.channel.Channel socket;
     private final String from;
@@ -79,15 +79,18 @@ final class NettyListener implements Network.Listener {
       Optional<NettyChannel> excess = members.add(member, channel);
       socket.closeFuture().addListener(gone -> members.remove(member, channel));
       excess.ifPresent(one ->
-          close(one, "there are over %d, most of them its own,".formatted(limits.connections())));
+          close(
+              one,
+              "this peer has the most connections, and the total exceeds %d"
+                  .formatted(limits.connections())));
       if (excess.filter(channel::equals).isPresent() || admitted(channel)) return;
-      close(channel, "%d others wait to be accepted".formatted(limits.accepted()));
+      close(
+          channel, "%d other connections are waiting to be accepted".formatted(limits.accepted()));
     }
 
     @Override
     public void failed(String reason) {
-      // If the connection had to make room for others, it is only counted, without a line in the
-      // log.
+      // A connection evicted to make space for others is counted but not logged.
       if (newcomers.remove(socket)) newcomers.refused("connection from " + from, reason);
     }
 

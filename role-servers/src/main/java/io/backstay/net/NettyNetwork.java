@@ -26,9 +26,9 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Connections by TCP and mutual TLS 1.3 between the processes of one group (rule K5). A peer
- * without a certificate of the group's CA, or with another protocol, is disconnected, with one line
- * in the log.
+ * Connects the processes of one group over TCP with mutual TLS 1.3 (rule K5). If a peer uses
+ * another protocol or has no certificate from the group's CA, it is disconnected and one line is
+ * logged.
  */
 public final class NettyNetwork implements Network, AutoCloseable {
   private final String group;
@@ -41,7 +41,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
   private final ChannelGroup sockets;
 
   /**
-   * @throws IOException with the name of the missing or wrong credentials file
+   * @throws IOException naming the missing or invalid credentials file
    */
   public NettyNetwork(Credentials credentials, Time time) throws IOException {
     this(credentials, time, Limits.DEFAULT);
@@ -62,17 +62,15 @@ public final class NettyNetwork implements Network, AutoCloseable {
   }
 
   /**
-   * Loads the classes that each network needs. This takes a good part of a second, so a short
-   * command does it in parallel with other work.
+   * Loads the networking classes. This takes a large fraction of a second, so short commands do it
+   * in parallel with other work.
    */
   public static void preload() {
     TlsContexts.preload();
     new Transport().close();
   }
 
-  /**
-   * The current certificate for new connections. A renewed certificate is used without a restart.
-   */
+  /** The certificate for new connections. Renewals take effect without a restart. */
   public X509Certificate certificate() {
     return tls.certificate();
   }
@@ -82,7 +80,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
     return memory.buffersTaken();
   }
 
-  /** Bytes in buffers of sockets and TLS. Zero after the network was closed. */
+  /** Bytes in socket and TLS buffers. Zero after the network is closed. */
   long socketBuffersTaken() {
     return transport.buffersTaken();
   }
@@ -102,8 +100,8 @@ public final class NettyNetwork implements Network, AutoCloseable {
     } catch (ExecutionException e) {
       throw notConnected(address, e.getCause());
     } catch (InterruptedException e) {
-      // If the connection is still made, Connecting closes it, because the promise is already
-      // complete.
+      // If the connection still succeeds, the Connecting handler finds the promise cancelled and
+      // closes the connection.
       opened.cancel(false);
       connecting.cancel(false);
       Thread.currentThread().interrupt();
@@ -150,7 +148,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
     if (!bound.isSuccess()) {
       BindException failure =
           new BindException(
-              "cannot listen at " + address + ": " + DisconnectReason.of(bound.cause()));
+              "cannot listen on " + address + ": " + DisconnectReason.of(bound.cause()));
       failure.initCause(bound.cause());
       throw failure;
     }
@@ -166,12 +164,12 @@ public final class NettyNetwork implements Network, AutoCloseable {
     HostPort target = HostPort.parse(address);
     InetSocketAddress resolved = new InetSocketAddress(target.host(), target.port());
     if (resolved.isUnresolved()) {
-      throw new UnknownHostException("the host name of " + address + " is not known here");
+      throw new UnknownHostException("the host name in " + address + " cannot be resolved");
     }
     return resolved;
   }
 
-  /** Closes all listeners and connections, and ends the event loops. */
+  /** Closes all listeners and connections, and shuts down the event loops. */
   @Override
   public void close() {
     for (io.netty.channel.Channel socket : sockets) {
@@ -183,7 +181,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
     tls.close();
   }
 
-  /** Sets up TLS and then the handshake on each socket of one side. */
+  /** Installs the TLS and handshake handlers on each client or server socket. */
   private final class Pipeline extends ChannelInitializer<io.netty.channel.Channel> {
     private final Function<ByteBufAllocator, SslHandler> side;
     private final Function<io.netty.channel.Channel, Handshake.Outcome> outcome;
@@ -211,7 +209,6 @@ public final class NettyNetwork implements Network, AutoCloseable {
     }
   }
 
-  /** The result of the handshake for the connecting side. */
   private record Connecting(CompletableFuture<NettyChannel> opened) implements Handshake.Outcome {
     @Override
     public void opened(NettyChannel channel) {

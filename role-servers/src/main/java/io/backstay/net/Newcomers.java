@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 
 /**
- * Connections of peers that are not authenticated yet. If there are too many, the oldest one is
- * closed, so silent peers cannot keep others out (rule U6). Thread-safe.
+ * Connections from peers that have not authenticated yet. If there are too many, the oldest one is
+ * closed, so idle peers cannot lock others out (rule U6). Thread-safe.
  */
 public final class Newcomers<T> {
   private final int max;
@@ -23,7 +23,7 @@ public final class Newcomers<T> {
   private final LinkedHashSet<T> open = new LinkedHashSet<>();
 
   /**
-   * @param close closes a connection that has to make room, after its removal from this list
+   * @param close closes an evicted connection after its removal from this list
    */
   public Newcomers(int max, Consumer<T> close, Logger log, Time time) {
     this.max = max;
@@ -40,21 +40,17 @@ public final class Newcomers<T> {
     }
     if (oldest.isEmpty()) return;
     close.accept(oldest.get());
-    evictions.warn(
-        "closed the oldest connection that did not say who it is, to accept a newer one");
+    evictions.warn("closed the oldest unidentified connection to accept a new one");
   }
 
-  /**
-   * Called when the peer is authenticated or has disconnected. Returns false if the connection had
-   * to make room.
-   */
+  /** Called when the peer authenticates or disconnects. Returns false if already evicted. */
   public boolean remove(T known) {
     try (var _ = lock.hold()) {
       return open.remove(known);
     }
   }
 
-  /** Logs the reason why a connection was refused. */
+  /** Logs why a connection was refused. */
   public void refused(String who, String reason) {
     refusals.warn("%s closed: %s".formatted(who, reason));
   }

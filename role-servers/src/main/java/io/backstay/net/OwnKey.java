@@ -9,9 +9,9 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 
 /**
- * The key that a process shows to all peers. Netty would put it into a key store, which encrypts
- * and decrypts it with ten thousand rounds of a hash each. For a short command, that would take
- * more than half of its start time.
+ * The key that a process presents to all peers. This class bypasses Netty's key store, which would
+ * encrypt and decrypt the key with ten thousand hash rounds each way, taking more than half of a
+ * short command's startup time.
  */
 final class OwnKey extends X509ExtendedKeyManager {
   private static final String ALIAS = "own";
@@ -49,7 +49,7 @@ final class OwnKey extends X509ExtendedKeyManager {
     return forIssuers(issuers);
   }
 
-  /** Null, which means no certificate, if the server accepts only certificates of other issuers. */
+  /** Returns null (no certificate) if the server accepts only certificates from other issuers. */
   private String forIssuers(Principal[] issuers) {
     boolean any = issuers == null || issuers.length == 0;
     return any || List.of(issuers).contains(certificate.getIssuerX500Principal()) ? ALIAS : null;

@@ -18,22 +18,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves a few pages over HTTP to all clients that can reach the port. So there are limits (rule
- * U6) for the size of a request, the time of a connection, and the number of connections. Each
- * connection is closed after one request.
+ * Serves a few pages over HTTP to any client that can reach the port. Because the port is open to
+ * all, the server limits request size, connection duration and the number of connections (rule U6).
+ * Each connection is closed after one request.
  */
 public final class PageServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PageServer.class);
   private static final int REQUEST_BYTES_MAX = 8 * 1024;
   private static final Duration CONNECTION = Duration.ofSeconds(30);
 
-  /** Maximum number of connections without a complete request. They need little memory. */
+  /** Maximum connections that have not sent a complete request yet. Each needs little memory. */
   static final int SILENT_MAX = 512;
 
-  /**
-   * Maximum number of connections with a complete request. Each may have a page that its client
-   * does not read.
-   */
+  /** Maximum connections with a complete request. An unread response stays in memory. */
   private static final int ANSWERED_MAX = 32;
 
   private final Map<String, Supplier<Page>> pages;
@@ -44,7 +41,7 @@ public final class PageServer implements AutoCloseable {
   private volatile Runnable unbind = () -> {};
   private volatile String address = "";
 
-  /** The answer for a path. */
+  /** The HTTP response for a path. */
   public record Page(int status, String type, String body) {}
 
   PageServer(Map<String, Supplier<Page>> pages, Time time) {
@@ -59,7 +56,7 @@ public final class PageServer implements AutoCloseable {
     this.unbind = whenClosed;
   }
 
-  /** The address host:port, with the real port. */
+  /** The listening address as host:port, with the port that was actually bound. */
   public String address() {
     return address;
   }
@@ -85,7 +82,7 @@ public final class PageServer implements AutoCloseable {
     };
   }
 
-  /** Reads up to the empty line, and keeps only the first line. */
+  /** Reads the request up to the blank line, and keeps only its first line. */
   private final class Request extends SimpleChannelInboundHandler<ByteBuf> {
     private final StringBuilder first = new StringBuilder();
     private int bytes;
@@ -124,7 +121,7 @@ public final class PageServer implements AutoCloseable {
   }
 
   private void answer(Channel socket, String request) {
-    // One page at a time, so that the memory for pages does not depend on the clients.
+    // Render one page at a time, so that memory use does not grow with the number of clients.
     try (var _ = writing.hold()) {
       if (!socket.isActive()) return;
       socket.writeAndFlush(response(page(request))).addListener(ChannelFutureListener.CLOSE);
@@ -154,7 +151,7 @@ public final class PageServer implements AutoCloseable {
     return Unpooled.wrappedBuffer(head.getBytes(StandardCharsets.US_ASCII), body);
   }
 
-  /** Accepts no more connections. Open ones end together with the network. */
+  /** Stops accepting connections. Open ones are closed when the network is closed. */
   @Override
   public void close() {
     unbind.run();

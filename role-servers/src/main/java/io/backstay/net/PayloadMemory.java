@@ -12,13 +12,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The memory for received payloads. It is aligned for direct IO, so an archive can write them to
- * its disk without a copy. All channels of a process share it. If it is used up, the channels stop
- * reading until a payload is closed. Thread-safe.
+ * The memory for received payloads. It is aligned for direct IO, so an archive can write payloads
+ * to disk without a copy. All channels of a process share this memory. If it runs out, the channels
+ * stop reading until a payload is closed. Thread-safe.
  *
  * <p>Memory is allocated in chunks of 4 MiB, the size of the largest payload, and never freed. Each
- * payload gets consecutive blocks of 64 KiB from a chunk, which has one bit per block to mark it as
- * free. (Netty's own pool aligns memory only if it may use sun.misc.Unsafe.)
+ * payload gets consecutive blocks of 64 KiB from a chunk; a bitmap tracks the chunk's free blocks.
+ * (Netty's own pool aligns memory only if it may use sun.misc.Unsafe.)
  */
 final class PayloadMemory {
   private static final int CHUNK_BLOCKS = Long.SIZE;
@@ -41,21 +41,20 @@ final class PayloadMemory {
     long free = -1;
   }
 
-  /** The kind of a request for memory. */
   enum Claim {
     /**
      * The channel has no buffer yet, and its receiver is waiting. A quarter of the memory is
-     * reserved for such requests, so that each channel can continue.
+     * reserved for such requests, so that every channel can make progress.
      */
     FIRST,
     FURTHER
   }
 
-  /** A part of the memory. It must be released exactly once. */
+  /** A leased buffer, which must be released exactly once. */
   record Lease(ByteBuffer buffer, Runnable release) {}
 
   /**
-   * @param bytes rounded up to complete chunks
+   * @param bytes rounded up to whole chunks
    */
   PayloadMemory(long bytes) {
     this.chunksMax = Math.toIntExact((bytes + CHUNK_BYTES - 1) / CHUNK_BYTES);
@@ -63,8 +62,8 @@ final class PayloadMemory {
   }
 
   /**
-   * A buffer of exactly this size. If this is empty, {@code whenMore} is run once as soon as a
-   * buffer is returned. It must not block.
+   * Takes a buffer of exactly this size. If none is available, {@code whenMore} is called once, as
+   * soon as a buffer is released. The callback must not block.
    *
    * @param bytes 1 to {@link Payload#BYTES_MAX}
    */
@@ -92,7 +91,7 @@ final class PayloadMemory {
     return Optional.of(lease(fresh, 1, blocks, bytes));
   }
 
-  /** Bit i is set if {@code length} bits from i on are set. */
+  /** Bit i of the result is set if {@code free} has {@code length} consecutive 1s starting at i. */
   static long runs(long free, int length) {
     long begins = free;
     for (int known = 1; known < length; ) {
@@ -127,7 +126,6 @@ final class PayloadMemory {
     woken.forEach(Runnable::run);
   }
 
-  /** Number of buffers in use. */
   int buffersTaken() {
     try (var _ = lock.hold()) {
       return buffersTaken;

@@ -8,7 +8,7 @@ import io.backstay.wire.Frame;
  * @param headBytes size of head and checksums
  */
 record ReceivedFrame(Frame frame, int headBytes) {
-  /** Its size in memory while it waits. */
+  /** The frame's size in memory while it is queued. */
   long bytes() {
     return headBytes + (long) frame.payload().sizeBytes();
   }

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The settings for TLS: only version 1.3, and both sides need a certificate of the group's CA (rule
- * K5). They are created again when the files change. If these are unreadable or do not match each
- * other, the last good ones stay in use, with one line in the log.
+ * The TLS settings: version 1.3 only, and both sides need a certificate from the group's CA (rule
+ * K5). The contexts are rebuilt when the files change. If the files are unreadable or do not match
+ * each other, the last good contexts stay in use and one line is logged.
  */
 public final class TlsContexts implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(TlsContexts.class);
@@ -40,7 +40,6 @@ public final class TlsContexts implements AutoCloseable {
   private Pair current;
   private boolean closed;
 
-  /** The contexts for both directions, made from the same files. */
   private record Pair(SslContext client, SslContext server, X509Certificate certificate) {
     void release() {
       ReferenceCountUtil.release(client);
@@ -49,7 +48,7 @@ public final class TlsContexts implements AutoCloseable {
   }
 
   /**
-   * @throws IOException with the name of the missing or wrong file
+   * @throws IOException naming the missing or invalid file
    */
   public TlsContexts(Credentials credentials) throws IOException {
     this.credentials = credentials;
@@ -57,7 +56,7 @@ public final class TlsContexts implements AutoCloseable {
     this.current = read(credentials);
   }
 
-  /** Loads BoringSSL, if it exists for this machine. */
+  /** Loads BoringSSL, if it is available for this platform. */
   static void preload() {
     OpenSsl.isAvailable();
   }
@@ -90,9 +89,9 @@ public final class TlsContexts implements AutoCloseable {
   }
 
   /**
-   * The member of the group at the other end, after the handshake (rule K5).
+   * Identifies the group member at the other end after the handshake (rule K5).
    *
-   * @throws CertificateException if its certificate names no member
+   * @throws CertificateException if the peer's certificate names no member
    */
   static Peer peer(SslHandler tls, String group)
       throws CertificateException, SSLPeerUnverifiedException {
@@ -105,20 +104,21 @@ public final class TlsContexts implements AutoCloseable {
   }
 
   /**
-   * The peer at the other end, after the handshake: a member of the group, or an NBD client, which
-   * may only use some volumes (rule K5).
+   * The peer at the other end, after the handshake: a member of the group, or an NBD client
+   * restricted to certain volumes (rule K5).
    *
-   * @throws CertificateException if its certificate names neither of them
+   * @throws CertificateException if its certificate names neither a member nor a client
    */
   public static Subject subject(SslHandler tls, String group)
       throws CertificateException, SSLPeerUnverifiedException {
     Subject subject = Subject.of(shown(tls));
     if (!subject.peer().group().equals(group)) {
       throw new CertificateException(
-          "it names %s, this is group %s".formatted(PeerUri.of(subject.peer()), group));
+          "it was issued to %s, but this is group %s".formatted(PeerUri.of(subject.peer()), group));
     }
     if (subject.peer().role() == Role.OPERATOR && subject.peer().name().equals(Peer.TEMPORAL)) {
-      throw new CertificateException("it is that of the Temporal server, and only for Temporal");
+      throw new CertificateException(
+          "it belongs to the Temporal server and is valid only for Temporal");
     }
     return subject;
   }
@@ -141,7 +141,8 @@ public final class TlsContexts implements AutoCloseable {
       refresh();
       if (closed) throw new IllegalStateException("the network is closed");
       SslHandler handler = side.apply(current).newHandler(allocator);
-      // Encrypts each write separately, so that its completion is reported at once. If writes were
+      // Encrypts each write separately, so that its completion is reported immediately. If writes
+      // were
       // merged, they would complete together, and their payloads would use memory for longer.
       handler.setWrapDataSize(0);
       handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS_MAX);
@@ -150,7 +151,6 @@ public final class TlsContexts implements AutoCloseable {
     }
   }
 
-  /** The current certificate for new connections. */
   X509Certificate certificate() {
     try (var _ = lock.hold()) {
       refresh();

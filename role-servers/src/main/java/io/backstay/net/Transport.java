@@ -22,9 +22,9 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The event loops, the sockets and their memory: with epoll if available, otherwise NIO. This is
- * sized for a small process: one event loop encrypts more than 2 GB per second, so two of them are
- * faster than the disks.
+ * The event loops, the sockets and their memory. Uses epoll if available, otherwise NIO. Sized for
+ * a small process: one event loop encrypts more than 2 GB per second, so two of them are faster
+ * than the disks.
  */
 final class Transport implements AutoCloseable {
   private static final int LOOPS_MAX = 2;
@@ -37,7 +37,7 @@ final class Transport implements AutoCloseable {
 
   private static final int PAGE_BYTES = 8192;
 
-  /** Chunks of 1 MiB: PAGE_BYTES shifted left by this. */
+  /** A chunk is {@code PAGE_BYTES << CHUNK_ORDER} = 1 MiB. */
   private static final int CHUNK_ORDER = 7;
 
   private final EventLoopGroup loops;
@@ -90,7 +90,7 @@ final class Transport implements AutoCloseable {
         .childOption(ChannelOption.TCP_NODELAY, true);
   }
 
-  /** Number of buffers of sockets and TLS that are in use or cached by an event loop. */
+  /** Number of socket and TLS buffers that are in use or cached by an event loop. */
   long buffersTaken() {
     return allocator.metric().directArenas().stream()
         .mapToLong(PoolArenaMetric::numActiveAllocations)

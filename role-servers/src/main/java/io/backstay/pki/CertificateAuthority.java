@@ -44,19 +44,19 @@ import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 /**
  * The private CA of one group (rule K5): one self-signed EC P-256 certificate, whose key never
  * leaves its directory. It issues three kinds of certificates: for TLS between members of the group
- * (EC P-256), for NBD clients (the same, but they do not identify a member), and for signing
+ * (EC P-256), for NBD clients (also EC P-256, but not valid for members), and for signing
  * protection records and grants (Ed25519).
  */
 public final class CertificateAuthority {
   static final Period CA_VALIDITY = Period.ofYears(10);
   static final Period VALIDITY = Period.ofYears(1);
 
-  /** Certificates begin this long in the past, for peers whose clock is behind. */
+  /** Certificates are backdated by this much, for peers whose clock is behind. */
   static final Duration CLOCK_SKEW = Duration.ofMinutes(10);
 
-  /** Each certificate also names these, so that clients on the same machine can use them. */
   private static final int P256_BITS = 256;
 
+  /** Host names included in every certificate, so that local clients can connect. */
   private static final List<String> LOOPBACK = List.of("localhost", "127.0.0.1", "::1");
 
   private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
@@ -87,7 +87,7 @@ public final class CertificateAuthority {
    * Creates a new CA: {@code ca.crt} and {@code ca.key} in the directory, which is created if
    * necessary.
    *
-   * @throws FileAlreadyExistsException if there is one already
+   * @throws FileAlreadyExistsException if a CA already exists
    */
   public static CertificateAuthority create(Path directory, String group, Time time)
       throws IOException {
@@ -98,13 +98,14 @@ public final class CertificateAuthority {
       throw new FileAlreadyExistsException(
           files.certificate().toString(),
           null,
-          "a group has one CA and this one is never replaced");
+          "the group already has a CA, which cannot be replaced");
     }
     KeyPair pair = ecKey();
     X509Certificate certificate =
         CertificateTemplate.ofAuthority(group, pair.getPublic())
             .selfSigned(pair.getPrivate(), from(time.now()), until(time.now(), CA_VALIDITY));
-    // The key first: the certificate shows that there is a CA, and a CA must always have its key.
+    // Write the key first: the certificate marks the CA as existing, and a CA must always have its
+    // key.
     CertificateFiles.publish(files.key(), Pem.of(pair.getPrivate()));
     CertificateFiles.publish(files.certificate(), Pem.of(certificate));
     return new CertificateAuthority(group, certificate, pair.getPrivate(), files, time);
@@ -113,7 +114,7 @@ public final class CertificateAuthority {
   /**
    * Opens the CA of this group in the directory.
    *
-   * @throws IOException if there is none, or if it belongs to another group
+   * @throws IOException if there is no CA, or if the CA belongs to another group
    */
   public static CertificateAuthority open(Path directory, String group, Time time)
       throws IOException {
@@ -123,12 +124,13 @@ public final class CertificateAuthority {
     X500Name found = X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
     if (!found.equals(expected)) {
       throw new IOException(
-          "%s is the CA '%s', expected '%s': the directory belongs to another group"
+          "%s contains CA '%s' instead of '%s'; the directory belongs to another group"
               .formatted(files.certificate(), found, expected));
     }
     PrivateKey key = Pem.privateKey(Files.readAllBytes(files.key()), files.key().toString());
     if (!isOf(key, certificate))
-      throw new IOException("%s is not the key of %s".formatted(files.key(), files.certificate()));
+      throw new IOException(
+          "the key in %s does not match %s".formatted(files.key(), files.certificate()));
     return new CertificateAuthority(group, certificate, key, files, time);
   }
 
@@ -144,16 +146,16 @@ public final class CertificateAuthority {
     return certificate;
   }
 
-  /** {@code ca.crt}, which each server of the group needs. */
+  /** The file {@code ca.crt}, which every server in the group needs. */
   public Path certificateFile() {
     return files.certificate();
   }
 
   /**
-   * Creates a new key with a certificate for TLS, valid for a year: {@code NAME.crt} and {@code
+   * Creates a new key and a TLS certificate, valid for a year: {@code NAME.crt} and {@code
    * NAME.key} in the directory. Existing files are replaced.
    *
-   * @param hosts host names and addresses under which others reach the server; loopback is always
+   * @param hosts host names and addresses that others use to reach the server; loopback is always
    *     included
    */
   public CertificateFiles issue(String name, Role role, Path directory, String... hosts)
@@ -166,7 +168,7 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Creates a certificate for TLS as in {@link #issue}, for the key of another host.
+   * Creates a TLS certificate like {@link #issue}, but for a key held by another host.
    *
    * @param key the public key, checked by {@link CertificateRequest#key}
    */
@@ -177,9 +179,9 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Creates a new Ed25519 key with a certificate for signing, valid for a year: {@code
-   * NAME-signing.crt} and {@code NAME-signing.key} in the directory. With the role CATALOG, it
-   * signs protection records; with the role OPERATOR, it signs grants.
+   * Creates a new Ed25519 key and a signing certificate, valid for a year: {@code NAME-signing.crt}
+   * and {@code NAME-signing.key} in the directory. A CATALOG key signs protection records; an
+   * OPERATOR key signs grants.
    */
   public CertificateFiles issueSigning(String name, Role role, Path directory) throws IOException {
     KeyPair pair = newKey("Ed25519");
@@ -189,12 +191,11 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Creates a new key with a certificate for an NBD client, which may only use these volumes.
-   * Earlier files of the same client are replaced.
+   * Creates a new key and a certificate that limits an NBD client to these volumes. This client's
+   * existing files are replaced.
    *
-   * @param volumes by name, with {@link io.backstay.model.ProtectionRecord#born}
-   * @param life time until the client needs a new certificate: a certificate cannot be revoked
-   *     earlier
+   * @param volumes maps each volume's name to its {@link io.backstay.model.ProtectionRecord#born}
+   * @param life the certificate's lifetime; the certificate cannot be revoked
    * @throws FileAlreadyExistsException if one of the files exists and does not belong to this
    *     client
    */
@@ -205,7 +206,7 @@ public final class CertificateAuthority {
     if (!Files.exists(to.directory())) Files.createDirectories(to.directory(), OWNER_ONLY);
     KeyPair pair = ecKey();
     X509Certificate issued = issue(CertificateTemplate.ofClient(client, pair.getPublic()), life);
-    // Keep this order, so that the same call is not refused after a crash at any point.
+    // Keep this order, so that a retry is accepted after a crash at any step.
     CertificateFiles.publish(to.ca(), Pem.of(certificate));
     CertificateFiles.publish(to.certificate(), Pem.of(issued));
     CertificateFiles.publish(to.key(), Pem.of(pair.getPrivate()));
@@ -222,13 +223,13 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Replaces the certificate by one that is valid for a year from now, if half of its lifetime is
-   * over or if it does not name these hosts (rule K5). The key stays the same. So only one file is
-   * replaced, and a server that reads both files at any moment gets a matching pair.
+   * Renews the certificate for a year if half of its lifetime has passed or if it does not list
+   * these hosts (rule K5). The key stays the same, so only one file is replaced, and a server that
+   * reads both files at any moment gets a matching pair.
    *
-   * @param hosts host names and addresses under which others reach the server, in addition to those
+   * @param hosts host names and addresses that others use to reach the server, in addition to those
    *     in the certificate
-   * @return whether it was renewed
+   * @return whether the certificate was renewed
    * @throws IOException if this CA did not issue the certificate in the file
    */
   public boolean renewIfHalfOver(Path certificateFile, String... hosts) throws IOException {
@@ -240,10 +241,10 @@ public final class CertificateAuthority {
   }
 
   /**
-   * The certificate that replaces this one, as in {@link #renewIfHalfOver}: also for a server on
-   * another host, which has shown it (rule N5).
+   * Issues the certificate that replaces this one, as in {@link #renewIfHalfOver}. Also used when a
+   * server on another host presents its certificate (rule N5).
    *
-   * @return empty while less than half of its lifetime is over
+   * @return empty if less than half of the old certificate's lifetime has passed
    */
   public Optional<X509Certificate> next(X509Certificate old, String... hosts) throws IOException {
     Instant begin = old.getNotBefore().toInstant();
@@ -256,8 +257,8 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Whether the file has a certificate of this CA for the name of the file, with the matching key
-   * next to it. Otherwise, the certificate has to be issued again.
+   * Whether the file holds a certificate that was issued by this CA, matches the file name, and has
+   * its key in the same directory. If not, the certificate must be reissued.
    */
   public boolean isUsable(Path certificateFile) {
     String base = certificateFile.getFileName().toString().replaceFirst("\\.crt$", "");
@@ -269,8 +270,8 @@ public final class CertificateAuthority {
     try {
       X509Certificate issued = read(certificateFile);
       checkOurs(issued, certificateFile);
-      PrivateKey its = Pem.privateKey(Files.readAllBytes(keyFile), keyFile.toString());
-      return PeerUri.peer(issued).name().equals(name) && belongs(its, issued.getPublicKey());
+      PrivateKey key = Pem.privateKey(Files.readAllBytes(keyFile), keyFile.toString());
+      return PeerUri.peer(issued).name().equals(name) && belongs(key, issued.getPublicKey());
     } catch (IOException | GeneralSecurityException e) {
       return false;
     }
@@ -302,20 +303,20 @@ public final class CertificateAuthority {
       }
     } catch (GeneralSecurityException e) {
       throw new IOException(
-          "%s holds no certificate of the CA of group %s: %s"
+          "%s contains no certificate from the CA of group %s: %s"
               .formatted(file, group, e.getMessage()),
           e);
     }
   }
 
-  /** Full days until the certificate expires; negative afterwards. */
+  /** Whole days until the certificate expires; negative once it has expired. */
   public static long daysLeft(X509Certificate certificate, Instant now) {
     return Math.floorDiv(
         Duration.between(now, certificate.getNotAfter().toInstant()).toSeconds(),
         Duration.ofDays(1).toSeconds());
   }
 
-  /** Checks the signatures of this group. */
+  /** The verifier for this group's signatures. */
   public Authority authority() {
     return new Authority(group, certificate);
   }
@@ -355,8 +356,8 @@ public final class CertificateAuthority {
   }
 
   /**
-   * The private key, encoded together with the public key. The JDK leaves out this optional part,
-   * and then GnuTLS cannot read the file, which NBD clients use for TLS.
+   * The private key, encoded together with the public key. The JDK omits this optional part, but
+   * GnuTLS, which NBD clients use for TLS, cannot read the file without it.
    */
   private static PrivateKey withPublicKey(KeyPair pair)
       throws GeneralSecurityException, IOException {
@@ -372,7 +373,8 @@ public final class CertificateAuthority {
     try {
       return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every JDK makes keys of " + algorithm, e);
+      throw new IllegalStateException(
+          "this JDK unexpectedly cannot generate keys of type " + algorithm, e);
     }
   }
 }

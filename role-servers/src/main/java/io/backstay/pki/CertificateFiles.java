@@ -39,12 +39,12 @@ public record CertificateFiles(Path certificate, Path key) {
   }
 
   /**
-   * Replaces the certificate of a server by the next one for the same key, which an authority on
-   * another host issued (rule N5).
+   * Replaces a server's certificate with one that a CA on another host has renewed for the same key
+   * (rule N5).
    *
-   * @param ca certificate of that authority
+   * @param ca certificate of that CA
    * @param renewed PEM
-   * @throws RefusedException {@code bad-input} if it does not replace the present one
+   * @throws RefusedException {@code bad-input} if the new certificate is not a valid replacement
    */
   public static void renew(Path certificate, Path ca, byte[] renewed)
       throws RefusedException, IOException {
@@ -56,7 +56,8 @@ public record CertificateFiles(Path certificate, Path key) {
           next.getPublicKey().equals(old.getPublicKey())
               && PeerUri.peer(next).equals(PeerUri.peer(old))
               && next.getNotAfter().after(old.getNotAfter());
-      if (!isNext) throw notNext(old, "it is for %s".formatted(next.getSubjectX500Principal()));
+      if (!isNext)
+        throw notNext(old, "it was issued to %s".formatted(next.getSubjectX500Principal()));
     } catch (GeneralSecurityException e) {
       throw notNext(old, e.getMessage());
     }
@@ -65,14 +66,16 @@ public record CertificateFiles(Path certificate, Path key) {
 
   private static RefusedException notNext(X509Certificate old, String found) {
     return new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "this certificate does not replace the present one")
+        Refusal.of(
+                RefusalCode.BAD_INPUT,
+                "this certificate is not a valid replacement for the current one")
             .attempted("renew the certificate of %s".formatted(old.getSubjectX500Principal()))
             .found(found));
   }
 
   /**
-   * Replaces a file. After a crash, either the old or the new file is there, complete. Everybody
-   * may read a certificate, but only the owner a key.
+   * Replaces a file atomically: a crash leaves either the complete old file or the complete new
+   * one. Certificates are world-readable; keys are readable only by their owner.
    */
   static void publish(Path file, byte[] content) throws IOException {
     Path temporary = file.resolveSibling(file.getFileName() + ".tmp");

@@ -16,15 +16,15 @@ import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequest;
 import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequestBuilder;
 
 /**
- * The request of a server on another host for its certificate (PKCS#10). The server creates its own
+ * A certificate signing request (PKCS#10) from a server on another host. The server creates its own
  * key, which never leaves that host.
  */
 public final class CertificateRequest {
   private CertificateRequest() {}
 
   /**
-   * Returns the request for the server's key. Both are created only once: {@code NAME.key} and
-   * {@code NAME.csr} in the directory.
+   * Returns the server's request. The key and the request are created only once, as {@code
+   * NAME.key} and {@code NAME.csr} in the directory.
    */
   public static byte[] of(String server, Path directory) throws IOException {
     Path request = directory.resolve(server + ".csr");
@@ -41,15 +41,18 @@ public final class CertificateRequest {
                       .build(pair.getPrivate()))
               .getEncoded();
     } catch (OperatorCreationException e) {
-      throw new IOException("no certificate could be asked for: " + e, e);
+      throw new IOException("could not create a certificate request: " + e, e);
     }
-    Files.deleteIfExists(request); // it may belong to a lost key
+    Files.deleteIfExists(request); // the old request's key may have been lost
     CertificateFiles.publish(key, Pem.of(pair.getPrivate()));
     CertificateFiles.publish(request, made);
     return made;
   }
 
-  /** The user of the servers can create files there, with a key that he knows (rule N11). */
+  /**
+   * Whether this process's user owns the request. The servers' account can create files in the same
+   * directory, so an attacker with that account could plant a known key (rule N11).
+   */
   private static boolean isOurs(Path request) throws IOException {
     return Files.isRegularFile(request, LinkOption.NOFOLLOW_LINKS)
         && Files.getOwner(request, LinkOption.NOFOLLOW_LINKS)
@@ -57,18 +60,20 @@ public final class CertificateRequest {
   }
 
   /**
-   * The key to be certified. The sender of the request has the private key.
+   * Returns the key to be certified. The request's signature proves that the sender has the private
+   * key.
    *
-   * @throws IOException if this is not a request, or if it was signed with another key
+   * @throws IOException if this is not a request, or if it was not signed with the key that it
+   *     contains
    */
   public static PublicKey key(byte[] request) throws IOException {
     try {
       JcaPKCS10CertificationRequest read = new JcaPKCS10CertificationRequest(request);
       PublicKey key = read.getPublicKey();
       if (read.isSignatureValid(new JcaContentVerifierProviderBuilder().build(key))) return key;
-      throw new IOException("the request for a certificate is not signed with its own key");
+      throw new IOException("the certificate request is not signed with its own key");
     } catch (GeneralSecurityException | OperatorCreationException | PKCSException e) {
-      throw new IOException("the request for a certificate cannot be read: " + e, e);
+      throw new IOException("the certificate request cannot be read: " + e, e);
     }
   }
 }

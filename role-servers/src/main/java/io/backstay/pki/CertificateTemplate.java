@@ -65,7 +65,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
     return of(new Subject(peer, Map.of()), key, new ExtendedKeyUsage(purposes), hosts);
   }
 
-  /** For an NBD client. Nobody accepts this certificate for a server. */
+  /** The template for an NBD client, whose certificate is never valid for a server. */
   static CertificateTemplate ofClient(Subject client, PublicKey key) throws IOException {
     return of(client, key, new ExtendedKeyUsage(KeyPurposeId.id_kp_clientAuth), List.of());
   }
@@ -73,7 +73,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   static CertificateTemplate ofSigning(Peer peer, PublicKey key) throws IOException {
     if (peer.role() != Role.CATALOG && peer.role() != Role.OPERATOR) {
       throw new IllegalArgumentException(
-          "%s is a %s: only a catalog or an operator signs"
+          "%s is a %s: only a catalog or an operator can sign"
               .formatted(peer.name(), peer.role().word()));
     }
     ExtendedKeyUsage purpose = new ExtendedKeyUsage(KeyPurposeId.id_kp_codeSigning);
@@ -110,13 +110,13 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
         new GeneralNames(names.toArray(GeneralName[]::new)));
   }
 
-  /** This template if it names these hosts already. Otherwise one that names them, too. */
+  /** Returns this template if it already names these hosts, or else a copy that includes them. */
   CertificateTemplate reachedAt(List<String> hosts) throws IOException {
     Extension old =
         extensions.stream()
             .filter(one -> one.getExtnId().equals(Extension.subjectAlternativeName))
             .findFirst()
-            .orElseThrow(() -> new IOException(subject + " has no alternative names"));
+            .orElseThrow(() -> new IOException(subject + " has no subject alternative names"));
     Set<GeneralName> names =
         new LinkedHashSet<>(List.of(GeneralNames.getInstance(old.getParsedValue()).getNames()));
     boolean more = false;
@@ -127,7 +127,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
     return new CertificateTemplate(subject, key, changed);
   }
 
-  /** The template of an existing certificate of {@link #ofTls} or {@link #ofSigning}. */
+  /** The template of an existing certificate made by {@link #ofTls} or {@link #ofSigning}. */
   static CertificateTemplate like(X509Certificate old) throws IOException {
     try {
       JcaX509CertificateHolder holder = new JcaX509CertificateHolder(old);
@@ -144,7 +144,6 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
     }
   }
 
-  /** The CA's certificate for itself. */
   X509Certificate selfSigned(PrivateKey own, Instant from, Instant until) throws IOException {
     return issue(subject, key, own, from, until);
   }
@@ -179,7 +178,7 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
           .getCertificate(
               builder.build(new JcaContentSignerBuilder(SIGNATURE_ALGORITHM).build(issuerKey)));
     } catch (GeneralSecurityException | OperatorCreationException e) {
-      throw new IOException("no certificate could be made for " + subject + ": " + e, e);
+      throw new IOException("could not create a certificate for " + subject + ": " + e, e);
     }
   }
 

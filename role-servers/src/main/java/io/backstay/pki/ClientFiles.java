@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * The files of an NBD client for TLS. They are in their own directory and have the names that
+ * The TLS files of an NBD client. They are stored in a dedicated directory under the names that
  * libnbd ({@code tls-certificates}), nbdkit and QEMU ({@code tls-creds-x509}) expect:
  *
  * <pre>
@@ -38,12 +38,12 @@ public record ClientFiles(Path directory) {
   /**
    * Checks that existing files belong to this CA and this client, so that they may be replaced.
    *
-   * @throws FileAlreadyExistsException if there are other files
+   * @throws FileAlreadyExistsException if the files belong to another CA or client
    */
   void requireReplaceable(CertificateAuthority authority, Peer client) throws IOException {
     byte[] own = Pem.of(authority.certificate());
     if (Files.exists(ca()) && !Arrays.equals(Files.readAllBytes(ca()), own)) {
-      throw inTheWay(ca(), "it is the certificate of another authority");
+      throw inTheWay(ca(), "it is the certificate of a different CA");
     }
     if (Files.exists(certificate())) {
       Optional<String> other = differs(authority, client);
@@ -53,7 +53,7 @@ public record ClientFiles(Path directory) {
     }
   }
 
-  /** The reason why the existing certificate does not belong to this client. Empty if it does. */
+  /** Why the existing certificate does not belong to this client; empty if it does belong. */
   private Optional<String> differs(CertificateAuthority authority, Peer client) {
     try {
       X509Certificate old = CertificateAuthority.read(certificate());

@@ -4,8 +4,8 @@ import org.bouncycastle.crypto.generators.Argon2BytesGenerator;
 import org.bouncycastle.crypto.params.Argon2Parameters;
 
 /**
- * A key from a passphrase: Argon2id with the parameters that RFC 9106 gives where 64 MiB of memory
- * are to be had. Each guess costs that memory, so graphics cards guess hardly faster than we do.
+ * Derives a key from a passphrase, using Argon2id with the parameters that RFC 9106 recommends for
+ * 64 MiB of memory. Each guess needs that much memory, so GPUs give an attacker little advantage.
  */
 public final class PassphraseKey {
   private static final int PASSES = 3;

@@ -16,7 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a storage the gid up to which all archives have the log that this proxy received (rule X1).
+ * Reports to a storage server the gid up to which this proxy's diffs have reached all archives
+ * (rule X1).
  */
 final class Archived implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Archived.class);
@@ -52,12 +53,13 @@ final class Archived implements AutoCloseable {
           end(other.get());
           return;
         }
-        // Read this before the losses. A lost diff leaves the spool, too.
+        // Read the gid before the loss count: a lost diff leaves the spool just like a delivered
+        // one.
         long gid = volume.archivedUpTo(session.number()).orElse(-1L);
         if (volume.spool().losses() > losses) {
           end(
-              Refusal.of(RefusalCode.SERVER_FAILED, "a diff at the proxy is damaged")
-                  .next("the storage sends again what it still has"));
+              Refusal.of(RefusalCode.SERVER_FAILED, "a diff on the proxy is damaged")
+                  .next("the storage server will resend the log data that it still has"));
           return;
         }
         if (gid <= told || closed) continue;

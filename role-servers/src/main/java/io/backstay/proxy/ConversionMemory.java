@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The memory for one conversion. Its size does not depend on the interval. */
+/** The memory for one conversion. Its size is independent of the log interval. */
 final class ConversionMemory implements AutoCloseable {
   private static final int GATHERED_BYTES = 1 << 20;
 
@@ -14,8 +14,8 @@ final class ConversionMemory implements AutoCloseable {
   private final int compressors;
 
   /**
-   * @param lease of at least {@link #bytes}; owned by this object afterwards
-   * @param compressors threads that compress
+   * @param lease at least {@link #bytes} in size; this object takes ownership
+   * @param compressors number of compression threads
    */
   ConversionMemory(BufferPool.Lease lease, int compressors) {
     this.lease = lease;
@@ -28,12 +28,12 @@ final class ConversionMemory implements AutoCloseable {
     return (all + alignment - 1) / alignment * alignment;
   }
 
-  /** Buffer for the wdiff's data before they are written to the disk. */
+  /** Buffer that collects the wdiff's data before it is written to disk. */
   ByteBuffer gathered() {
     return lease.buffer().slice(0, GATHERED_BYTES);
   }
 
-  /** Memory for one pack per compressor, and for the one that is being filled. */
+  /** Memory for one pack per compressor, plus the pack that is being filled. */
   List<ByteBuffer> packs() {
     List<ByteBuffer> packs = new ArrayList<>();
     for (int i = 0; i <= compressors; i++)

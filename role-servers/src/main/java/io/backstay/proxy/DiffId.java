@@ -7,13 +7,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Identifies a diff in a spool. It leads from the previous gid to {@code gid}, because the gids of
+ * Identifies a diff in a spool. The diff spans {@code gid - 1} to {@code gid}, because the gids of
  * cuts are consecutive (rule M1).
  */
 record DiffId(int session, long gid) implements Comparable<DiffId> {
   private static final Pattern SIDECAR = Pattern.compile("(\\d{1,9})-\\d+-(\\d{1,18})\\.side");
 
-  /** Empty if no proxy gives a sidecar this name. */
+  /** Empty if this is not the name of a proxy's sidecar. */
   static Optional<DiffId> ofSidecar(String name) {
     Matcher parts = SIDECAR.matcher(name);
     if (!parts.matches()) return Optional.empty();
@@ -25,12 +25,11 @@ record DiffId(int session, long gid) implements Comparable<DiffId> {
     return session + "-" + (gid - 1) + "-" + gid + DiffSidecar.SUFFIX;
   }
 
-  /** Whether the wdiff has the gids of this diff. Its name does not contain the session. */
+  /** Whether the wdiff's gids match this id. A wdiff's name does not include the session. */
   boolean hasGidsOf(Diff diff) {
     return diff.isClean() && diff.from().begin() == gid - 1 && diff.to().begin() == gid;
   }
 
-  /** Ordered by the volume's history. */
   @Override
   public int compareTo(DiffId other) {
     if (session != other.session) return Integer.compare(session, other.session);

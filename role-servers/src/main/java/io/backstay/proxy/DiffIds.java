@@ -7,13 +7,13 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * A sorted set of diffs that takes one bit for each: about 2 KiB for a day of cuts, in whatever
- * order they are added. Not thread-safe.
+ * A sorted set of diff ids that uses one bit per id: about 2 KiB for a day of cuts, regardless of
+ * insertion order. Not thread-safe.
  */
 final class DiffIds {
   private static final int PAGE_GIDS = 4096;
 
-  /** By the first id that a page covers. No page is empty. */
+  /** Keyed by the first id that a page covers. No page is empty. */
   private final TreeMap<DiffId, BitSet> pages = new TreeMap<>();
 
   private static DiffId page(DiffId id) {
@@ -33,14 +33,12 @@ final class DiffIds {
     return bits != null && bits.get(bit(id));
   }
 
-  /** Returns whether it is new. */
   boolean add(DiffId id) {
     if (contains(id)) return false;
     pages.computeIfAbsent(page(id), _ -> new BitSet()).set(bit(id));
     return true;
   }
 
-  /** Returns whether it was there. */
   boolean remove(DiffId id) {
     if (!contains(id)) return false;
     BitSet bits = pages.get(page(id));
@@ -61,7 +59,6 @@ final class DiffIds {
     return pages.values().stream().mapToInt(BitSet::cardinality).sum();
   }
 
-  /** A copy without the diffs of the other set. */
   DiffIds without(DiffIds other) {
     DiffIds rest = new DiffIds();
     pages.forEach((page, bits) -> {
@@ -76,7 +73,6 @@ final class DiffIds {
     return Optional.ofNullable(pages.firstEntry()).map(DiffIds::first);
   }
 
-  /** The oldest diff of the session. */
   Optional<DiffId> first(int session) {
     return Optional.ofNullable(pages.ceilingEntry(new DiffId(session, 0)))
         .map(DiffIds::first)
@@ -87,14 +83,12 @@ final class DiffIds {
     return at(page.getKey(), page.getValue().nextSetBit(0));
   }
 
-  /** The newest diff of the session. */
   Optional<DiffId> last(int session) {
     return Optional.ofNullable(pages.floorEntry(new DiffId(session, Long.MAX_VALUE)))
         .map(page -> at(page.getKey(), page.getValue().length() - 1))
         .filter(id -> id.session() == session);
   }
 
-  /** In order. */
   Stream<DiffId> stream() {
     return pages.entrySet().stream()
         .flatMap(page -> page.getValue().stream().mapToObj(bit -> at(page.getKey(), bit)));

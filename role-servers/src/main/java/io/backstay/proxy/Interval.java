@@ -6,7 +6,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.wlog.LogLayout;
 import java.nio.ByteBuffer;
 
-/** The log between two cuts, received completely. Used by one thread at a time. */
+/** The fully received log between two cuts. Used by one thread at a time. */
 final class Interval implements AutoCloseable {
 
   private final Session session;
@@ -17,8 +17,8 @@ final class Interval implements AutoCloseable {
   private boolean closed;
 
   /**
-   * @param salt salt of its checksums
-   * @param lease its packs, without gaps; owned by the interval afterwards
+   * @param salt the salt of the log's checksums
+   * @param lease the packs, stored contiguously; the interval takes ownership
    */
   Interval(Session session, int salt, Cut begin, Cut end, BufferPool.Lease lease) {
     this.session = session;
@@ -52,7 +52,7 @@ final class Interval implements AutoCloseable {
     return lease.buffer();
   }
 
-  /** Releases the memory of the log. The other values stay. */
+  /** Releases the memory of the log. The other fields remain valid. */
   @Override
   public void close() {
     if (!closed) lease.close();

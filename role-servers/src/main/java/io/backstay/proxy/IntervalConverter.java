@@ -23,16 +23,16 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * Converts an interval of the log to a diff. It compares all packs and writes with their checksums,
- * keeps only the newest data, and sorts them. Several threads compress the data while the diff is
- * written.
+ * Converts an interval of the log to a diff. The converter verifies the checksums of all packs and
+ * writes, keeps only the newest data, and sorts it. Several threads compress the data while the
+ * diff is written.
  *
- * <p>Memory is limited. The data stay where they were received. 32 MiB of log may contain a million
- * discards, so after {@link #STRETCHES_MAX} entries the sorted part is written to a temporary file.
- * At the end, these files are merged.
+ * <p>Memory use is bounded. The data stays in its receive buffer. However, 32 MiB of log may
+ * contain a million discards, so after {@link #STRETCHES_MAX} entries the sorted part is written to
+ * a temporary file. At the end, these files are merged.
  */
 final class IntervalConverter {
-  /** About 100 bytes each, on the heap. */
+  /** Maximum number of extents in memory. Each takes about 100 bytes of heap. */
   static final int STRETCHES_MAX = 1 << 16;
 
   private final ProtectionRecord record;
@@ -52,8 +52,8 @@ final class IntervalConverter {
   }
 
   /**
-   * @param diff with the gids of its file name
-   * @param draft its complete data, not durable yet
+   * @param diff the gids in the file name
+   * @param draft the diff's complete data, not durable yet
    */
   record Converted(DiffSidecar sidecar, Diff diff, DiffDraft draft) implements AutoCloseable {
     /** Deletes the draft, unless it already has its final name. */
@@ -64,10 +64,10 @@ final class IntervalConverter {
   }
 
   /**
-   * Converts an interval. When this returns, the interval's log and the memory are not in use any
-   * more.
+   * Converts an interval. On return, the interval's log and {@code memory} are no longer in use.
    *
-   * @throws MalformedLogException if the interval differs from the log of its storage
+   * @throws MalformedLogException if the interval differs from the log that the storage server
+   *     wrote
    */
   Converted convert(Interval interval, ConversionMemory memory) throws IOException {
     try (SortedRuns runs = new SortedRuns()) {
@@ -79,25 +79,24 @@ final class IntervalConverter {
         ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlocks());
         for (LogRecord one : pack.records()) compare(interval, pack, one, data);
         builder.add(pack, data);
-        if (builder.size() > stretchesMax) putAside(interval, memory, builder, runs);
+        if (builder.size() > stretchesMax) spill(interval, memory, builder, runs);
         lsid = pack.nextLsid();
       }
       if (runs.isEmpty()) return write(interval, memory, builder::writeTo);
-      putAside(interval, memory, builder, runs);
+      spill(interval, memory, builder, runs);
       try (DiffMerge merge = runs.merged()) {
         return write(interval, memory, merge::writeTo);
       }
     }
   }
 
-  private void putAside(
+  private void spill(
       Interval interval, ConversionMemory memory, DiffBuilder builder, SortedRuns runs)
       throws IOException {
     runs.add(write(interval, memory, builder::writeTo));
     builder.clear();
   }
 
-  /** The content of a wdiff. */
   private interface Content {
     void writeTo(DiffWriter out) throws IOException;
   }

@@ -39,29 +39,28 @@ final class OpenVolume {
   private final Guard lock = new Guard();
   private final Map<String, WdiffSender> senders = new TreeMap<>();
 
-  /** Senders for archives that get no more diffs from this proxy. */
+  /** Senders for archives that no longer receive diffs from this proxy. */
   private final List<WdiffSender> former = new ArrayList<>();
 
-  /** The newest diff of each session that arrived since the start of this process. */
+  /** For each session, the newest diff received since this process started. */
   private final NavigableMap<Integer, Long> received = new ConcurrentSkipListMap<>();
 
   private volatile Optional<Idle> idle = Optional.empty();
 
-  /**
-   * The sessions whose logs are being received. There are two while the target changes (rule R8).
-   */
+  /** The sessions whose logs are being received: two while the target changes (rule R8). */
   private final NavigableSet<Integer> taking = new ConcurrentSkipListSet<>();
 
   private volatile Optional<Contradiction> contradiction = Optional.empty();
   private boolean closed;
 
-  /** A report of the storage that a cut was still the newest one at this time (rule M4). */
+  /** The storage server's report that a cut was still the newest at this time (rule M4). */
   record Idle(int session, long gid, Instant at) {}
 
   /**
-   * An archive refuses all diffs of this session, because it has another log.
+   * Records that an archive has a conflicting log for this session and therefore refuses all the
+   * session's diffs.
    *
-   * @param code code of the refusal for the storage
+   * @param code the refusal code to send to the storage server
    */
   private record Contradiction(int session, RefusalCode code, String found) {}
 
@@ -83,13 +82,13 @@ final class OpenVolume {
     return spool;
   }
 
-  /** Opened when an archive has accepted a diff. */
+  /** A gate that opens when an archive accepts a diff. */
   Gate moved() {
     return moved;
   }
 
   /**
-   * @throws RefusedException if the volume was cleared meanwhile
+   * @throws RefusedException if the volume has since been cleared
    */
   ProtectionRecord record() throws RefusedException {
     return store
@@ -108,18 +107,16 @@ final class OpenVolume {
     return known().record().map(ProtectionRecord::version).orElse(0L);
   }
 
-  /** Uses a newer record, with its archives, from now on (rule M3). */
+  /** Switches to a newer record and its archives (rule M3). */
   void take(Signed newer, ProtectionRecord taken) throws RefusedException, IOException {
     if (!taken.volume().equals(name))
-      throw new IOException("a record of %s instead of %s".formatted(taken.volume(), name));
+      throw new IOException(
+          "received a record for %s instead of %s".formatted(taken.volume(), name));
     store.update(name, before -> before.record().isEmpty() ? before : before.under(newer, taken));
     send();
   }
 
-  /**
-   * Starts or ends senders, so that there is one for each archive of the current record. Wakes all
-   * of them.
-   */
+  /** Starts or stops senders to match the current record's archives, then wakes every sender. */
   void send() throws RefusedException {
     List<String> archives = record().archives();
     locked(() -> {
@@ -138,7 +135,7 @@ final class OpenVolume {
     former.add(sender);
   }
 
-  /** Whether the archive accepts diffs at the moment. */
+  /** Whether the archive is currently accepting diffs. */
   boolean takes(String archive) {
     WdiffSender sender = locked(() -> senders.get(archive));
     return sender != null && !sender.isFailing();
@@ -148,12 +145,12 @@ final class OpenVolume {
     return disk.isHalfFull();
   }
 
-  /** To be called every few seconds. */
+  /** Call this every few seconds. */
   void sample() {
     spool.sample(forecast);
   }
 
-  /** Growth of the diffs in bytes per second. If an archive accepts none, all new diffs count. */
+  /** The spool's growth in bytes per second. While any sender is failing, this is the inflow. */
   long growth() {
     return forecast.growth(all().stream().anyMatch(WdiffSender::isFailing));
   }
@@ -165,9 +162,9 @@ final class OpenVolume {
   }
 
   /**
-   * Whether the interval is already here. Then it is not stored again (invariant 5).
+   * Whether the proxy already has the interval; if so, it is not stored again (invariant 5).
    *
-   * @throws RefusedException if its gids belong to another part of the log (rule M1)
+   * @throws RefusedException if the interval's gids belong to another part of the log (rule M1)
    */
   boolean has(Interval interval) throws RefusedException, IOException {
     Optional<SpooledDiff> known =
@@ -180,26 +177,24 @@ final class OpenVolume {
     throw new RefusedException(
         Refusal.of(RefusalCode.OTHER_LOG, "these gids belong to a different part of the log")
             .attempted(
-                "receive the log from %s to %s of %s"
+                "receive the log from %s to %s for %s"
                     .formatted(interval.begin(), interval.end(), name))
             .found(diff.toString()));
   }
 
-  /**
-   * Records the refusal of an archive. The storage gets it when it sends more log of this session.
-   */
+  /** Saves an archive's refusal, to be reported on the next transfer of this session's log. */
   void contradicted(int session, RefusalCode code, String found) {
     contradiction = Optional.of(new Contradiction(session, code, found));
     moved.open();
   }
 
-  /** The refusal for the storage, if an archive has another log of this session. */
+  /** The refusal for the storage server, if an archive has a conflicting log for the session. */
   Optional<Refusal> contradiction(int session) {
     return contradiction
         .filter(one -> one.session() == session)
         .map(one ->
-            Refusal.of(one.code(), "an archive has a different log of this session")
-                .attempted("receive the log of session %d of %s".formatted(session, name))
+            Refusal.of(one.code(), "an archive has a different log for this session")
+                .attempted("receive log session %d for %s".formatted(session, name))
                 .found(one.found()));
   }
 
@@ -219,7 +214,7 @@ final class OpenVolume {
     return idle;
   }
 
-  /** Newest gid of the session up to which all archives have all received diffs. */
+  /** The gid up to which all diffs received for the session have reached all archives. */
   Optional<Long> archivedUpTo(int session) {
     return Optional.ofNullable(received.get(session)).map(gid -> spool.archivedUpTo(session, gid));
   }
@@ -232,7 +227,7 @@ final class OpenVolume {
     return locked(() -> List.copyOf(senders.values()));
   }
 
-  /** Stops the senders and returns when they have ended. */
+  /** Stops the senders and waits for them to exit. */
   void close() throws InterruptedException {
     locked(() -> closed = true);
     List<WdiffSender> all = all();
@@ -245,25 +240,24 @@ final class OpenVolume {
     taking.add(session);
   }
 
-  /** Called after a transfer, when all received log of the session is in the spool. */
+  /** Called after a transfer, once everything received for the session is in the spool. */
   void takingNoMore(int session) {
     taking.remove(session);
   }
 
   Reply.SpoolFacts facts() {
-    // Read this first. Then the spool contains the diffs of all transfers that are not in this set.
+    // Read 'taking' before the spool: a transfer leaves that set only after its diffs are spooled.
     Optional<Integer> now = taking.stream().findFirst();
     return new Reply.SpoolFacts(
         spool.count(),
         spool.bytes(),
         received.values().stream().max(Long::compare),
-        spool.files().putAside(),
+        spool.files().setAsideCount(),
         deliveries(),
         now,
         disk.secondsToFull());
   }
 
-  /** The delivery to each archive. */
   List<Reply.Delivery> deliveries() {
     return all().stream().map(WdiffSender::facts).toList();
   }

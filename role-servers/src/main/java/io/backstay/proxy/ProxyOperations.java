@@ -15,7 +15,7 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Collection;
 
-/** The operations of a proxy. The only one is the removal of a volume. */
+/** The proxy's operations. The only one is removing a volume. */
 record ProxyOperations(
     RoleParts parts, VolumeStore<ProxyVolume> store, ProxyVolumes volumes, WlogIntakes intakes)
     implements OperationRole<ProxyVolume>, Task<ProxyVolume, Work.ClearVolume> {
@@ -48,7 +48,7 @@ record ProxyOperations(
     String volume = operation.volume();
     intakes.displace(volume);
     long bytes = volumes.find(volume).map(one -> one.spool().bytes()).orElse(0L);
-    // Without its record, the volume cannot be opened again by a late request.
+    // Clear the record first, so that a late request cannot reopen the volume.
     store.update(volume, ProxyVolume::clear);
     volumes.forget(volume);
     return new Conclusion<>(new WorkResult.VolumeCleared(0, bytes), ProxyVolume::clear);

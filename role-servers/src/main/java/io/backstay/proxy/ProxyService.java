@@ -36,9 +36,7 @@ public final class ProxyService implements RoleService {
   private final WlogIntakes intakes;
   private final Operations<ProxyVolume> operations;
 
-  /**
-   * An interval ends with the pack that completes 32 MiB. This pack has at most 4 MiB (rule M1).
-   */
+  /** An interval ends once it reaches 32 MiB; its last pack may add up to 4 MiB (rule M1). */
   static final int INTERVAL_BYTES_MAX = 36 << 20;
 
   public ProxyService(RoleParts parts) throws IOException {
@@ -115,7 +113,7 @@ public final class ProxyService implements RoleService {
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
-              "a proxy does not know " + command.getClass().getSimpleName());
+              "a proxy does not support " + command.getClass().getSimpleName());
     };
   }
 
@@ -140,7 +138,8 @@ public final class ProxyService implements RoleService {
       throws RefusedException, IOException, InterruptedException {
     if (!(opening instanceof Message.OpenWlog open))
       throw new RefusedException(
-          RefusalCode.UNSUPPORTED, "a proxy does not take a " + opening.getClass().getSimpleName());
+          RefusalCode.UNSUPPORTED,
+          "a proxy does not accept a " + opening.getClass().getSimpleName());
     intakes.take(channel, open);
   }
 }

@@ -11,10 +11,10 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The metadata of one volume at a proxy. A proxy gets the record of a volume from storages and
- * archives, when a transfer begins (rule M3).
+ * The metadata of one volume at a proxy. The proxy receives the volume's record from a storage
+ * server or archive when a transfer begins (rule M3).
  *
- * @param signed the newest record that was seen, as the catalog signed it; present unless CLEAR
+ * @param signed the newest record seen, signed by the catalog; present unless the state is CLEAR
  * @param record the content of {@code signed}
  */
 public record ProxyVolume(
@@ -43,7 +43,7 @@ public record ProxyVolume(
     Objects.requireNonNull(ledger, "ledger");
     if ((state == State.CLEAR) != record.isEmpty() || record.isPresent() != signed.isPresent())
       throw new IllegalArgumentException(
-          "volume %s is %s with record %s".formatted(volume, state, record));
+          "volume %s is in state %s with record %s".formatted(volume, state, record));
   }
 
   static ProxyVolume unknown(String volume) {
@@ -55,7 +55,7 @@ public record ProxyVolume(
     return new ProxyVolume(volume, state, signed, record, newLedger);
   }
 
-  /** Uses this record, unless a newer one is known. */
+  /** Adopts the given record, unless a newer one is known. */
   ProxyVolume under(Signed newSigned, ProtectionRecord newRecord) {
     if (record.isPresent() && record.get().version() >= newRecord.version()) return this;
     return new ProxyVolume(

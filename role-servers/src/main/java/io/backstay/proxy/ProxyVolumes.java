@@ -24,7 +24,6 @@ final class ProxyVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(ProxyVolumes.class);
   private static final String SPOOL = "spool";
 
-  /** Shortest and longest delay before the next question to the catalog. */
   private static final Duration AGAIN_MIN = Duration.ofSeconds(2);
 
   private static final Duration AGAIN_MAX = Duration.ofMinutes(1);
@@ -42,8 +41,8 @@ final class ProxyVolumes {
   }
 
   /**
-   * Continues to send the diffs in the spools. If a volume cannot be read, the others are not
-   * affected. It is tried again when its storage sends more log.
+   * Resumes sending the diffs in the spools. A volume that cannot be read does not affect the
+   * others, and is retried when its storage server sends more log.
    */
   void start() throws IOException {
     for (ProxyVolume volume : store.all())
@@ -55,13 +54,13 @@ final class ProxyVolumes {
     try {
       open(volume);
     } catch (RefusedException | IOException e) {
-      LOG.error("volume {}: its diffs cannot be sent", volume, e);
+      LOG.error("volume {}: cannot send diffs", volume, e);
     }
   }
 
   /**
-   * Opens spools without a record, because their diffs may be the only copy. The lost records come
-   * from the catalog.
+   * Opens even spools that have no record, because their diffs may be the only copy. The records
+   * are fetched from the catalog.
    */
   private void openForgotten() {
     try {
@@ -78,7 +77,7 @@ final class ProxyVolumes {
       for (String volume : store.forgotten()) {
         ProtectionRecord record = view.volumes().get(volume);
         if (record == null || record.shipping().isEmpty()) continue;
-        LOG.warn("volume {}: its metadata were lost and now come from the catalog", volume);
+        LOG.warn("volume {}: its metadata was lost and has been restored from the catalog", volume);
         exchange(record, view.signed().get(volume));
         tryToOpen(volume);
       }
@@ -89,7 +88,6 @@ final class ProxyVolumes {
     }
   }
 
-  /** Returns the volume with its running senders. */
   OpenVolume open(String name) throws RefusedException, IOException {
     try (var _ = lock.hold()) {
       OpenVolume known = open.get(name);
@@ -106,9 +104,9 @@ final class ProxyVolumes {
   }
 
   /**
-   * Stores the newer one of the two records durably (rule M3).
+   * Durably stores the received record if it is newer than the proxy's (rule M3).
    *
-   * @return the proxy's own record, if that is newer
+   * @return the proxy's own record, if it is newer than the received one
    */
   Optional<Signed> exchange(ProtectionRecord theirs, Signed signed) throws IOException {
     ProxyVolume after = store.update(theirs.volume(), before -> before.under(signed, theirs));
@@ -117,7 +115,7 @@ final class ProxyVolumes {
         : Optional.empty();
   }
 
-  /** The disk with the spools of all volumes, including later ones. */
+  /** The disk that holds the spools of all volumes, including volumes added later. */
   SpoolDisk disk() {
     return new SpoolDisk(parts.directory(), open.values());
   }

@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Sorted parts of one interval, in temporary files next to the spool. They are deleted when this is
- * closed. Files of a crashed process are deleted when the spool is opened.
+ * Sorted parts of one interval, in temporary files next to the spool. The files are deleted on
+ * close. Files left by a crash are deleted when the spool is opened.
  */
 final class SortedRuns implements AutoCloseable {
   private final List<Converted> runs = new ArrayList<>();
@@ -25,7 +25,7 @@ final class SortedRuns implements AutoCloseable {
     runs.add(run);
   }
 
-  /** All parts merged. The result must be closed before this object. */
+  /** Merges all parts. Close the result before closing this object. */
   DiffMerge merged() throws IOException {
     List<DiffSource> sources = new ArrayList<>();
     try {

@@ -23,21 +23,21 @@ import java.util.function.Supplier;
 
 /**
  * The diffs of one volume at a proxy, and the archives that have them. A diff stays here until all
- * its archives have stored it (rule X2). {@link SpoolFiles} are the diffs on disk.
+ * its archives have stored it (rule X2). {@link SpoolFiles} manages the files on disk.
  *
- * <p><b>Memory.</b> A backlog may be days long, so the spool keeps only a few bits for each diff,
- * and reads the sidecar when it needs more (rule G1). Opening a spool reads no sidecar.
+ * <p><b>Memory.</b> A backlog may span days, so the spool keeps only a few bits for each diff, and
+ * reads other details from the sidecar (rule G1). Opening a spool reads no sidecar.
  *
- * <p><b>Restart.</b> Which archive has acknowledged which diff is known only in memory. So every
- * diff that survives a restart is offered once more before it is deleted. A bookmark for each
- * archive only decides the order: the diffs before it come last, so that new diffs do not wait for
- * thousands of "have-it" answers. A wrong bookmark can neither delete nor skip a diff.
+ * <p><b>Restart.</b> Acknowledgements are tracked only in memory, so every diff that survives a
+ * restart is offered once more before it is deleted. Each archive's bookmark affects only the
+ * order: diffs before the bookmark are offered last, so that new diffs do not wait for thousands of
+ * "have-it" answers. A wrong bookmark never causes a diff to be deleted or skipped.
  */
 final class Spool {
-  /** Number of diffs whose values stay in memory. A short spool never reads them from disk. */
+  /** Number of diffs whose metadata is cached. Spools up to this size need no metadata reads. */
   private static final int RECENT_MAX = 32;
 
-  /** A bookmark is written after this many acknowledgements of diffs that stay in the spool. */
+  /** Write a bookmark after this many acknowledgements for diffs that remain in the spool. */
   static final int BOOKMARK_EVERY = 256;
 
   private final SpoolFiles files;
@@ -46,8 +46,8 @@ final class Spool {
   private final Guard lock = new Guard();
 
   /**
-   * Files are created, examined or deleted for one diff at a time, because a diff that is being
-   * deleted may arrive again. Taken before the other lock.
+   * Serialises the creation, inspection and deletion of diff files, because a diff may arrive again
+   * while it is being deleted. Acquire this before {@code lock}.
    */
   private final Guard changing = new Guard();
 
@@ -60,14 +60,13 @@ final class Spool {
   private long bytes;
   private long goneBytes;
 
-  /** What the spool knows about one archive. */
   private final class Recipient {
     final Gate arrivals = time.gate();
 
-    /** The diffs that it no longer needs from this proxy. */
+    /** The diffs that the archive no longer needs from this proxy. */
     final DiffIds settled = new DiffIds();
 
-    /** The diffs that it had acknowledged before the restart, according to its bookmark. */
+    /** The diffs that the archive acknowledged before the restart, according to its bookmark. */
     final DiffIds bookmarked = new DiffIds();
 
     long settledBytes;
@@ -94,7 +93,7 @@ final class Spool {
     this.bytes = found.bytes();
   }
 
-  /** Opens the spool with the diffs of an earlier process. */
+  /** Opens the spool, including any diffs left from before the restart. */
   static Spool open(String volume, Directory directory, Time time) throws IOException {
     SpoolFiles files = new SpoolFiles(volume, directory);
     Spool spool = new Spool(files, files.find(), time);
@@ -115,7 +114,7 @@ final class Spool {
     return files;
   }
 
-  /** Stores a diff durably: first the data, then the sidecar, then the name of the wdiff. */
+  /** Stores a diff. Syncs the data first, then the sidecar, then the wdiff's name. */
   void add(Converted made) throws IOException {
     made.draft().sync();
     try (var _ = changing.hold()) {
@@ -140,7 +139,7 @@ final class Spool {
 
   /**
    * The diff with this id. Empty if the spool does not have it. A diff whose files turn out to be
-   * damaged, or cannot be read for minutes, is {@link #lost}.
+   * damaged, or stay unreadable for minutes, is treated as {@link #lost}.
    *
    * @throws IOException if its files cannot be read at the moment
    */
@@ -173,12 +172,11 @@ final class Spool {
     return Optional.empty();
   }
 
-  /** Opened when a new diff arrives that the archive may need. */
+  /** A gate that opens when a new diff arrives that the archive may need. */
   Gate arrivals(String archive) {
     return locked(() -> recipient(archive).arrivals);
   }
 
-  /** The diff to offer to the archive next. */
   Optional<DiffId> next(String archive) {
     try (var _ = lock.hold()) {
       Recipient recipient = recipient(archive);
@@ -187,8 +185,9 @@ final class Spool {
   }
 
   /**
-   * Called when the archive asks for the data of a diff. If it lacks one before its bookmark, it
-   * may lack others, for example because its disk was rolled back. They no longer come last.
+   * Called when the archive requests the data of a diff. If that diff is before the archive's
+   * bookmark, the archive may lack other diffs too, for example because its disk was rolled back.
+   * In that case, diffs before the bookmark are no longer deferred.
    */
   void lacks(String archive, DiffId id) {
     try (var _ = lock.hold()) {
@@ -198,10 +197,10 @@ final class Spool {
   }
 
   /**
-   * The diffs that an archive has not acknowledged to this process.
+   * The diffs that an archive has not acknowledged since this process started.
    *
-   * @param oldest time of the oldest one after its bookmark; empty if there is none, or if it
-   *     cannot be read
+   * @param oldest time of the oldest such diff after the bookmark; empty if there is none or it is
+   *     unreadable
    */
   record Backlog(int diffs, long bytes, Optional<Instant> oldest) {}
 
@@ -224,26 +223,23 @@ final class Spool {
     }
   }
 
-  /** The diffs that this archive still needs, although the other one has acknowledged them. */
+  /** The diffs that {@code archive} still needs and {@code other} has acknowledged. */
   DiffIds waitingFor(String archive, String other) {
     return locked(
         () -> recipient(other).settled.without(recipient(archive).settled).without(unwanted));
   }
 
-  /**
-   * The archives for which diffs stay that another archive has acknowledged. Some may not belong to
-   * the volume any more.
-   */
+  /** Current or previous archives that still need diffs that another archive has acknowledged. */
   Set<String> awaited() {
     return locked(() -> new TreeSet<>(awaited));
   }
 
   /**
-   * Called when the archive has the diff durably, or will get it from another archive (rule R4).
-   * When no archive needs the diff any more, it is deleted.
+   * Called when the archive has stored the diff durably, or will get it from another archive (rule
+   * R4). The diff is deleted once no archive needs it.
    *
-   * @param archives the volume's current archives; those for which the diff was received count, too
-   *     (rule X2)
+   * @param archives the volume's current archives; archives assigned to the volume when the diff
+   *     arrived also count (rule X2)
    */
   void delivered(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
     try (var _ = changing.hold()) {
@@ -264,16 +260,12 @@ final class Spool {
     }
   }
 
-  /**
-   * Called when the archive refuses the diff for good. When no other archive needs it, it is put
-   * aside.
-   */
+  /** Handles a permanent refusal. The diff is quarantined once no other archive needs it. */
   void refused(SpooledDiff diff, String archive, Collection<String> archives) throws IOException {
     locked(() -> diffs.contains(diff.id()) && unwanted.add(diff.id()));
     delivered(diff, archive, archives);
   }
 
-  /** The next step for a diff after the answer of an archive. */
   private enum Fate {
     STAYS,
     GOES,
@@ -306,18 +298,19 @@ final class Spool {
     }
   }
 
-  /** Called when the diff's files are damaged: no archive can get it from here any more. */
+  /** Called when the diff's files are damaged: this proxy cannot deliver it to any archive. */
   void lost(DiffId id, String why) throws IOException {
     try (var _ = changing.hold()) {
       if (!locked(() -> diffs.contains(id))) return;
-      long foundBytes = files.putAside(id, why);
-      // Count it first: whoever sees that the diff is gone must not take it for delivered.
+      long foundBytes = files.setAside(id, why);
+      // Count the loss first, so that no other thread mistakes the missing diff for a delivered
+      // one.
       losses.incrementAndGet();
       forget(id, locked(() -> recent.containsKey(id) ? recent.get(id).fileBytes() : foundBytes));
     }
   }
 
-  /** Number of lost diffs since the start of this process. */
+  /** Number of diffs lost since this process started. */
   int losses() {
     return losses.get();
   }
@@ -332,7 +325,7 @@ final class Spool {
         recipient.unsettle(id, fileBytes);
         recipient.bookmarked.remove(id);
       }
-      // The size of a damaged file may be wrong. An empty spool begins to count again.
+      // A damaged file's size may be wrong, so reset the total when the spool is empty.
       long gone = diffs.isEmpty() ? bytes : Math.min(bytes, fileBytes);
       bytes -= gone;
       goneBytes += gone;
@@ -344,8 +337,8 @@ final class Spool {
   }
 
   /**
-   * Called when the diff's files could not be deleted. It is offered again, and the archive's
-   * answer starts the next try.
+   * Called when the diff's files could not be deleted. The diff is offered again, and the archive's
+   * answer triggers another attempt.
    */
   private void offerAgain(SpooledDiff diff, String archive) {
     try (var _ = lock.hold()) {
@@ -353,7 +346,7 @@ final class Spool {
     }
   }
 
-  /** All archives have the log of the session up to this gid, unless diffs were {@link #lost}. */
+  /** The gid up to which all archives have the session's log, unless diffs were {@link #lost}. */
   long archivedUpTo(int session, long receivedGid) {
     return locked(() ->
         diffs.first(session).map(id -> Math.min(id.gid() - 1, receivedGid)).orElse(receivedGid));
@@ -363,7 +356,6 @@ final class Spool {
     return locked(diffs::size);
   }
 
-  /** Measures how fast diffs arrive and leave. */
   void sample(Forecast forecast) {
     try (var _ = lock.hold()) {
       forecast.sample(bytes + goneBytes, goneBytes, time.nanos());

@@ -2,7 +2,7 @@ package io.backstay.proxy;
 
 import io.backstay.seam.Directory;
 import io.backstay.space.Forecast;
-import io.backstay.space.SpaceReserve;
+import io.backstay.wire.DiskFacts;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.Optional;
@@ -16,24 +16,27 @@ record SpoolDisk(Directory directory, Collection<OpenVolume> volumes) {
   /** A wdiff and its sidecar. */
   private static final int INODES_PER_DIFF = 2;
 
-  /** Whether the diffs of all volumes use more space or more inodes than are left on the disk. */
+  /** Whether the spooled diffs use more space, or more inodes, than the disk has free. */
   boolean isHalfFull() {
     try {
       long spooled = volumes.stream().mapToLong(volume -> volume.spool().bytes()).sum();
       long diffs = volumes.stream().mapToLong(volume -> volume.spool().count()).sum();
       return spooled > directory.usableBytes()
-          || directory.inodes().filter(its -> diffs * INODES_PER_DIFF > its.free()).isPresent();
+          || directory
+              .inodes()
+              .filter(inodes -> diffs * INODES_PER_DIFF > inodes.free())
+              .isPresent();
     } catch (IOException e) {
       return false;
     }
   }
 
-  /** Time until the disk is full at the current rate. Empty if it does not fill. */
+  /** Time until the disk is full at the current rate. Empty if it is not filling up. */
   Optional<Long> secondsToFull() {
     try {
       long growth = volumes.stream().mapToLong(OpenVolume::growth).sum();
       if (growth <= 0) return Optional.empty();
-      long kept = SpaceReserve.freeBytesMin(directory.totalBytes());
+      long kept = DiskFacts.freeBytesMin(directory.totalBytes());
       return Forecast.secondsToFull(directory.usableBytes() - kept, growth);
     } catch (IOException e) {
       return Optional.empty();

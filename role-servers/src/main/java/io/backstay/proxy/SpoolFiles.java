@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   TIME-MC-GIDS.wdiff    SESSION-GIDS.side    the sidecar is durable before the wdiff's name
  *   aside-TIME-MC-GIDS.wdiff                   refused by the archives, kept for analysis
- *   damaged-TIME-MC-GIDS.wdiff                 cannot be sent any more; next to it the rest of its
+ *   damaged-TIME-MC-GIDS.wdiff                 can no longer be sent; kept with what is left of its
  *   damaged-SESSION-GIDS.side                  sidecar
  *   bookmark-ARCHIVE                           name of the sidecar at which sending resumes
  * </pre>
@@ -53,7 +53,7 @@ final class SpoolFiles {
     this.directory = directory;
   }
 
-  /** The files of a diff can be read, but are damaged or missing. */
+  /** Thrown when a diff's files are damaged or missing, as opposed to temporarily unreadable. */
   static final class DamagedException extends IOException {
     DamagedException(String found) {
       super(found);
@@ -61,13 +61,13 @@ final class SpoolFiles {
   }
 
   /**
-   * @param bytes total size of their wdiffs
+   * @param bytes total size of the wdiff files
    */
   record Found(DiffIds diffs, long bytes) {}
 
   /**
-   * Finds the diffs of an earlier process by their names. Incomplete files are removed: they were
-   * never acknowledged. A wdiff without a sidecar is put aside.
+   * Finds the diffs left from before the restart, using only file names. Incomplete files are
+   * removed: they were never acknowledged. A wdiff without a sidecar is quarantined.
    */
   Found find() throws IOException {
     directory.sync();
@@ -92,9 +92,10 @@ final class SpoolFiles {
       if (id.hasGidsOf(diff.get()) && described.contains(id)) {
         wdiffs.add(id);
         bytes.addAndGet(sizeOrZero(name));
-      } else putAside(name, "it has no sidecar");
+      } else setAside(name, "it has no sidecar");
     });
-    // Without a wdiff, the diff never got its final name, or all archives have it already.
+    // A sidecar without a wdiff means that the diff never got its final name, or that all archives
+    // already have it.
     for (DiffId id :
         diffs.stream().filter(it -> !wdiffs.contains(withoutSession(it.gid()))).toList()) {
       directory.delete(id.sidecarName());
@@ -104,12 +105,12 @@ final class SpoolFiles {
     return new Found(diffs, bytes.get());
   }
 
-  /** For a wdiff, whose name does not contain the session. */
+  /** The id for a wdiff file, whose name does not include the session. */
   private static DiffId withoutSession(long gid) {
     return new DiffId(0, gid);
   }
 
-  /** One bad file must not stop the others. Its error is reported when it is sent. */
+  /** One bad file must not block the others. The error is reported when the diff is sent. */
   private long sizeOrZero(String name) {
     try {
       return directory.sizeBytes(name);
@@ -119,9 +120,9 @@ final class SpoolFiles {
   }
 
   /**
-   * Reads the sidecar of a diff, and checks that its wdiff is there and has the right size.
+   * Reads the sidecar of a diff, and checks that its wdiff exists and has the correct size.
    *
-   * @throws DamagedException if not; any other error may pass
+   * @throws DamagedException if the check fails; any other error may be transient
    */
   DiffSidecar examine(DiffId id) throws IOException {
     DiffSidecar sidecar = sidecar(id);
@@ -144,20 +145,22 @@ final class SpoolFiles {
       throw new DamagedException(String.valueOf(e.getMessage()));
     }
     if (sidecar.fileName().equals(name)) return sidecar;
-    throw new DamagedException("%s has the content of %s".formatted(name, sidecar.fileName()));
+    throw new DamagedException(
+        "%s contains the data that belongs in %s".formatted(name, sidecar.fileName()));
   }
 
   /**
-   * Renames a diff that cannot be sent. As in {@link #delete}, its sidecar is last.
+   * Quarantines a diff that cannot be sent, by renaming it. As in {@link #delete}, the sidecar is
+   * handled last.
    *
-   * @return the size of its wdiff; 0 if that is not known
+   * @return the size of its wdiff; 0 if unknown
    */
-  long putAside(DiffId id, String why) throws IOException {
+  long setAside(DiffId id, String why) throws IOException {
     long bytes = 0;
-    LOG.error("volume {}: the diff of {} is damaged: {}", volume, id.sidecarName(), why);
+    LOG.error("volume {}: the diff for {} is damaged: {}", volume, id.sidecarName(), why);
     for (String name : wdiffNames(id)) {
       bytes += sizeOrZero(name);
-      putAside(name, "its diff is damaged");
+      setAside(name, "its diff is damaged");
     }
     directory.sync();
     if (directory.has(id.sidecarName()))
@@ -165,7 +168,7 @@ final class SpoolFiles {
     return bytes;
   }
 
-  /** Searches the directory only if the sidecar cannot tell the name. */
+  /** Searches the directory only if the name cannot be derived from the sidecar. */
   private List<String> wdiffNames(DiffId id) throws IOException {
     List<String> names = new ArrayList<>();
     try {
@@ -178,16 +181,16 @@ final class SpoolFiles {
     return names;
   }
 
-  private void putAside(String wdiff, String why) throws IOException {
+  private void setAside(String wdiff, String why) throws IOException {
     if (!directory.has(wdiff)) return;
-    LOG.error("volume {}: {} was put aside: {}", volume, wdiff, why);
+    LOG.error("volume {}: {} was quarantined: {}", volume, wdiff, why);
     directory.rename(wdiff, DAMAGED + wdiff);
   }
 
   /**
-   * Describes the damage of a diff's files. Empty if they are good.
+   * Describes the damage to a diff's files. Empty if they are intact.
    *
-   * @throws IOException if they cannot be read at the moment, but may be good
+   * @throws IOException if the files are temporarily unreadable but may be intact
    */
   Optional<String> damage(SpooledDiff diff) throws IOException {
     DiffSidecar sidecar;
@@ -202,13 +205,12 @@ final class SpoolFiles {
         int length = (int) Math.min(Payload.CHECKSUM_BLOCK, sidecar.fileBytes() - at);
         device.read(at, block.clear().limit(length));
         if (Payload.checksumsOf(block.flip())[0] != sidecar.checksum((int) (at / block.capacity())))
-          return Optional.of("wrong checksum at byte " + at);
+          return Optional.of("checksum mismatch at byte " + at);
       }
       return Optional.empty();
     }
   }
 
-  /** As {@link Directory#requireRoom}. */
   void requireRoom(long wdiffBytes) throws IOException {
     directory.requireRoom(wdiffBytes);
   }
@@ -223,7 +225,7 @@ final class SpoolFiles {
     return new DiffDraft(directory, name, memory);
   }
 
-  /** Gives a draft with durable data its final name: first the sidecar, then the wdiff. */
+  /** Publishes an already durable draft: the sidecar first, then the wdiff. */
   void publish(Converted made) throws IOException {
     directory.publish(made.sidecar().fileName(), made.sidecar().encodeTwice());
     made.draft().rename(made.diff().fileName());
@@ -235,8 +237,9 @@ final class SpoolFiles {
   }
 
   /**
-   * Deletes a diff that all its archives have durably. After a crash, it may be offered again. The
-   * wdiff is deleted durably before its sidecar, because a wdiff alone would stay for ever.
+   * Deletes a diff once all its archives have stored it durably. After a crash, the diff may be
+   * offered again. The wdiff is deleted durably before its sidecar, because an orphaned wdiff would
+   * never be removed.
    */
   void delete(SpooledDiff diff) throws IOException {
     directory.delete(diff.diff().fileName());
@@ -245,27 +248,27 @@ final class SpoolFiles {
   }
 
   /**
-   * Renames the wdiff, because it may be too large for a copy. Its sidecar is deleted as in {@link
-   * #delete}.
+   * Quarantines the wdiff by renaming it, since it may be too large to copy. Its sidecar is deleted
+   * as in {@link #delete}.
    */
   void moveAside(SpooledDiff diff) throws IOException {
     String name = diff.diff().fileName();
     // An earlier, interrupted attempt may have renamed it already.
     if (directory.has(name)) directory.rename(name, ASIDE + name);
     aside.incrementAndGet();
-    LOG.warn("volume {}: {} was put aside, because no archive accepts it", volume, name);
+    LOG.warn("volume {}: {} was quarantined because no archive accepts it", volume, name);
     delete(diff);
   }
 
-  /** Number of diffs that were put aside and that nobody has deleted. */
-  int putAside() {
+  /** Number of quarantined diffs that have not been deleted. */
+  int setAsideCount() {
     int known = aside.get();
     if (known == 0) return 0;
     AtomicInteger found = new AtomicInteger();
     try {
       directory.scan(name -> found.addAndGet(name.startsWith(ASIDE) ? 1 : 0));
     } catch (IOException e) {
-      LOG.warn("volume {}: cannot count the diffs that were put aside: {}", volume, e.toString());
+      LOG.warn("volume {}: cannot count the quarantined diffs: {}", volume, e.toString());
       return known;
     }
     aside.compareAndSet(known, found.get());
@@ -274,7 +277,6 @@ final class SpoolFiles {
 
   // ---- bookmarks; an error here only makes the next restart slower
 
-  /** The bookmarks that can be read, by archive. */
   Map<String, DiffId> bookmarks() {
     Map<String, DiffId> found = new TreeMap<>();
     for (String name : bookmarks) {
@@ -288,13 +290,13 @@ final class SpoolFiles {
     return found;
   }
 
-  /** Notes that the archive has acknowledged all diffs before this one. */
+  /** Records that the archive has acknowledged all diffs before this one. */
   void writeBookmark(String archive, DiffId id) {
     bookmarks.add(BOOKMARK + archive);
     try {
       directory.publish(BOOKMARK + archive, id.sidecarName().getBytes(US_ASCII));
     } catch (IOException e) {
-      LOG.warn("volume {}: no bookmark for {} was written: {}", volume, archive, e.toString());
+      LOG.warn("volume {}: could not write the bookmark for {}: {}", volume, archive, e.toString());
     }
   }
 
@@ -303,7 +305,7 @@ final class SpoolFiles {
       for (String name : bookmarks) directory.delete(name);
       bookmarks.clear();
     } catch (IOException e) {
-      LOG.warn("volume {}: its bookmarks cannot be deleted: {}", volume, e.toString());
+      LOG.warn("volume {}: could not delete the bookmarks: {}", volume, e.toString());
     }
   }
 }

@@ -21,7 +21,7 @@ final class SpoolMeters {
   private final MultiGauge pendingBytes;
   private final MultiGauge lag;
   private final MultiGauge failing;
-  private final MultiGauge putAside;
+  private final MultiGauge setAsideCount;
 
   SpoolMeters(ProxyVolumes volumes, Time time, MeterRegistry registry) {
     this.volumes = volumes;
@@ -43,31 +43,33 @@ final class SpoolMeters {
             .register(registry);
     this.failing =
         MultiGauge.builder("backstay.wdiff.failing")
-            .description("time since the archive stopped accepting diffs; 0 if it accepts them")
+            .description(
+                "time since the archive stopped accepting diffs; 0 while it is" + " accepting them")
             .baseUnit("seconds")
             .register(registry);
-    this.putAside =
+    this.setAsideCount =
         MultiGauge.builder("backstay.wdiff.put.aside")
-            .description("diffs that an archive refused for good")
+            .description("diffs that an archive permanently rejected")
             .register(registry);
     Gauge.builder("backstay.spool.time.to.full", volumes, SpoolMeters::secondsToFull)
-        .description("time until there is no room for more diffs; infinite if they do not grow")
+        .description(
+            "time until there is no space for more diffs; infinite if the spool is not growing")
         .baseUnit("seconds")
         .register(registry);
   }
 
-  /** To be called every few seconds. */
+  /** Call this every few seconds. */
   void refresh() {
     volumes.all().forEach(OpenVolume::sample);
     pending.register(rows(Reply.Delivery::diffs), true);
     pendingBytes.register(rows(Reply.Delivery::bytes), true);
     lag.register(rows(delivery -> secondsSince(delivery.oldest())), true);
     failing.register(rows(delivery -> secondsSince(delivery.failingSince())), true);
-    putAside.register(
+    setAsideCount.register(
         volumes.all().stream()
             .map(volume ->
                 MultiGauge.Row.of(
-                    Tags.of("volume", volume.name()), volume.spool().files().putAside()))
+                    Tags.of("volume", volume.name()), volume.spool().files().setAsideCount()))
             .toList(),
         true);
   }
@@ -76,7 +78,7 @@ final class SpoolMeters {
     return volumes.disk().secondsToFull().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY);
   }
 
-  /** Never negative, because the clocks of two nodes may differ a little. */
+  /** Clamped to zero, because the clocks of two hosts may differ slightly. */
   private double secondsSince(Optional<Instant> since) {
     return since
         .map(then -> Math.max(0, Duration.between(then, time.now()).toMillis() / 1000.0))

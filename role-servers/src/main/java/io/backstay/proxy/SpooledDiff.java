@@ -6,11 +6,11 @@ import io.backstay.wdiff.DiffSidecar;
 import java.util.List;
 
 /**
- * A diff in the spool: the values of its sidecar that the proxy needs.
+ * A diff in the spool: the sidecar values that the proxy needs.
  *
  * @param diff gids and flags from its file name
- * @param beginMark {@link Cut#mark} of the cut at its begin
- * @param archives the volume's archives when it was received
+ * @param beginMark {@link Cut#mark} of the cut at its start
+ * @param archives the volume's archives when the diff was received
  */
 record SpooledDiff(Diff diff, long beginMark, Cut end, long fileBytes, List<String> archives) {
   static SpooledDiff of(DiffSidecar sidecar) {

@@ -20,26 +20,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes diffs that are kept only for an archive that is down or far behind, if another archive
- * has them (rule R4). So a dead archive does not fill the disk. When it is back, a replication
- * copies what it lacks.
+ * Deletes diffs that only an offline or lagging archive still needs, provided that another archive
+ * has them (rule R4). This stops a dead archive from filling the disk. When the lagging archive
+ * returns, a replication copies the missing data.
  *
- * <p>A diff is deleted only if the other archive has stored it and lists a restorable point that
- * contains it. That archive also holds the point at which the missing diffs begin, so that the
- * replication needs to send only diffs.
+ * <p>A diff is deleted only if an up-to-date archive has stored it as part of a listed restorable
+ * point. The up-to-date archive also places a hold on the point at which the missing diffs begin,
+ * so that the replication needs to send only diffs.
  */
 final class UnneededDiffs {
   private static final Logger LOG = LoggerFactory.getLogger(UnneededDiffs.class);
 
-  /**
-   * A diff is not kept for an archive that is further behind than this, even if there is enough
-   * room.
-   */
+  /** Diffs are not kept for an archive that lags by more than this, even if there is space. */
   static final Duration LAG_MAX = Duration.ofDays(7);
 
   private static final Duration LOOK = Duration.ofSeconds(10);
 
-  /** Number of diffs that are deleted at once, so that new diffs do not have to wait. */
+  /** Number of diffs deleted per batch, limited so that new diffs do not have to wait. */
   private static final int AT_ONCE = 200;
 
   private final RoleParts parts;
@@ -57,7 +54,7 @@ final class UnneededDiffs {
   private record Oldest(DiffId diff, long sinceNanos) {}
 
   /**
-   * @param archive that keeps its diffs
+   * @param archive the archive that has stored the diffs
    */
   UnneededDiffs(RoleParts parts, OpenVolume volume, String archive) {
     this.parts = parts;
@@ -66,7 +63,7 @@ final class UnneededDiffs {
     this.lookedNanos = parts.time().nanos();
   }
 
-  /** To be called regularly while the archive answers. */
+  /** Call this regularly while the archive is reachable. */
   void look() throws InterruptedException {
     if (parts.time().nanos() - lookedNanos < LOOK.toNanos()) return;
     lookedNanos = parts.time().nanos();
@@ -78,7 +75,7 @@ final class UnneededDiffs {
       for (String other : others) look(record, other);
     } catch (RefusedException | IOException e) {
       LOG.warn(
-          "volume {}: diffs for an unreachable archive are still kept: {}",
+          "volume {}: still keeping diffs for an unreachable archive: {}",
           volume.name(),
           e.getMessage());
     }
@@ -89,10 +86,10 @@ final class UnneededDiffs {
     if (volume.takes(other)) behind.remove(other);
     DiffIds waiting = volume.spool().waitingFor(other, archive);
     if (waiting.isEmpty()) return;
-    // The other archive does not belong to the volume any more, so these diffs are not needed for
-    // it. It is enough that the remaining archives have them (rule R9).
+    // The other archive no longer serves the volume, so only the remaining archives need these
+    // diffs (rule R9).
     if (!record.copies().contains(other)) {
-      letGo(record, other, waiting.stream().limit(AT_ONCE).toList());
+      release(record, other, waiting.stream().limit(AT_ONCE).toList());
       return;
     }
     DiffId first = waiting.first().orElseThrow();
@@ -117,13 +114,14 @@ final class UnneededDiffs {
             .toList();
     if (going.isEmpty()) return;
     if (!behind.contains(other)) leaveBehind(other, first.gid() - 1, points.first());
-    letGo(record, other, going);
-    // The archive has made no progress, so the diffs after these have no further time.
+    release(record, other, going);
+    // The lagging archive has made no progress, so later diffs get no new grace period.
     going.forEach(waiting::remove);
     waiting.first().ifPresent(next -> oldest.put(other, new Oldest(next, since.sinceNanos())));
   }
 
-  private void letGo(ProtectionRecord record, String other, List<DiffId> going) throws IOException {
+  private void release(ProtectionRecord record, String other, List<DiffId> going)
+      throws IOException {
     for (DiffId id : going) {
       Optional<SpooledDiff> diff = volume.spool().find(id);
       if (diff.isPresent()) volume.spool().delivered(diff.get(), other, record.archives());
@@ -132,7 +130,7 @@ final class UnneededDiffs {
   }
 
   /**
-   * @param newest highest gid of a point in the same session: such a point contains the diff
+   * @param newest the session's highest gid; only points up to this gid can include the diff
    */
   private static boolean isInAPoint(DiffId diff, TreeSet<Long> points, long newest) {
     Long point = points.ceiling(diff.gid());
@@ -140,39 +138,36 @@ final class UnneededDiffs {
   }
 
   /**
-   * Called before the first diff for the other archive is deleted: holds a point, so that a
-   * replication can continue from it.
+   * Places a hold on a point from which replication can resume. Called before the first of the
+   * other archive's diffs is deleted.
    *
-   * @param begin point after which the other archive lacks all diffs
-   * @param first next point, which is held if {@code begin} is not a point: after the loss of a
-   *     spool, the new one may begin with diffs that the other archive already has
+   * @param begin the point after which the other archive lacks all diffs
+   * @param first the next point, held instead if {@code begin} is not a point: after a spool is
+   *     lost, the new spool may start with diffs that the other archive already has
    */
   private void leaveBehind(String other, long begin, long first)
       throws RefusedException, IOException, InterruptedException {
     if (!hold(other, begin) && !hold(other, first))
       throw new RefusedException(
           RefusalCode.POINT_NOT_REACHABLE,
-          "%s holds no point for a replication to %s".formatted(archive, other));
+          "%s has no point from which to replicate to %s".formatted(archive, other));
     behind.add(other);
     LOG.warn(
-        "volume {}: diffs from gid {} on are no longer kept for {}; {} has them, and 'backstay"
-            + " replicate' copies them",
+        "volume {}: diffs from gid {} onward are no longer kept for {}; copy them from {}"
+            + " with 'backstay replicate'",
         volume.name(),
         begin,
         other,
         archive);
   }
 
-  /** Holds the point. Returns false if there is no such point. */
+  /** Places a hold on the point. Returns false if there is no such point. */
   private boolean hold(String other, long gid) throws IOException, InterruptedException {
     var hold = new Command.TakeHold(Hold.forReplicaAt(other), volume.name(), gid, LAG_MAX);
     return !(parts.servers().call(archive, hold) instanceof Reply.Refused);
   }
 
-  /**
-   * The restorable points from this gid on, as many as fit into one answer. The next call asks for
-   * the rest.
-   */
+  /** One page of restorable points, starting at this gid. Call again for the next page. */
   private TreeSet<Long> pointsFrom(long gid)
       throws RefusedException, IOException, InterruptedException {
     TreeSet<Long> points = new TreeSet<>();
@@ -183,7 +178,7 @@ final class UnneededDiffs {
               .forEach(point -> points.add(point.gid()));
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
       case Reply other ->
-          throw new IOException("a request for points was answered with " + other.words());
+          throw new IOException("unexpected reply to a request for points: " + other.words());
     }
     return points;
   }

@@ -6,10 +6,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Remembers since when the disk does not read something. A disk may fail for some seconds, and what
- * is on it may be the only copy. So it counts as lost only after some minutes.
+ * Tracks how long something on disk has been unreadable. A disk failure may last only seconds, and
+ * the disk may hold the only copy, so an item is considered lost only after several minutes.
  *
- * @param <T> what is read
+ * @param <T> the type of the items
  */
 final class Unreadable<T> {
   private static final Duration LOST_AFTER = Duration.ofMinutes(2);
@@ -25,7 +25,7 @@ final class Unreadable<T> {
     since.remove(what);
   }
 
-  /** Whether it counts as lost now. */
+  /** Records a failed read, and returns whether the item is now considered lost. */
   boolean failed(T what) {
     long now = time.nanos();
     return now - since.computeIfAbsent(what, _ -> now) >= LOST_AFTER.toNanos();

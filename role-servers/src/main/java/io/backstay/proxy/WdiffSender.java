@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends the diffs of one volume to one archive, one at a time on one connection (rule X2). {@link
- * Message.OpenWdiffs} describes the messages. After an error it tries again, with a delay and
- * without limit.
+ * Message.OpenWdiffs} describes the messages. After an error, it retries indefinitely, with a delay
+ * between attempts.
  */
 final class WdiffSender implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(WdiffSender.class);
@@ -88,12 +88,12 @@ final class WdiffSender implements Runnable {
     return volume.spool().next(archive);
   }
 
-  /** The newest report of an idle volume, if it was not sent yet. */
+  /** The newest idle report for the volume, if it has not been sent yet. */
   private Optional<OpenVolume.Idle> idle() {
     return volume.idle().filter(now -> !told.equals(Optional.of(now)));
   }
 
-  /** Whether the archive accepted any diff. */
+  /** Runs one conversation. Returns whether the archive accepted any diff. */
   private boolean converse() throws InterruptedException {
     boolean moved = false;
     try (Channel channel = parts.dial(archive)) {
@@ -107,7 +107,7 @@ final class WdiffSender implements Runnable {
         Optional<DiffId> next = next();
         if (next.isPresent()) {
           Optional<SpooledDiff> diff = volume.spool().find(next.get());
-          if (diff.isEmpty()) continue; // It was damaged, and has left the spool.
+          if (diff.isEmpty()) continue; // The diff was damaged and has been removed from the spool.
           if (!offer(channel, diff.get(), pace)) return moved;
           moved = true;
           succeeded();
@@ -124,15 +124,15 @@ final class WdiffSender implements Runnable {
     } catch (IOException e) {
       if (!stopped) failed(String.valueOf(e.getMessage()));
     } catch (RuntimeException | OutOfMemoryError e) {
-      // Do not end this thread, because then no more diffs would be sent. Later, there may be
-      // memory again.
+      // Keep this thread alive, or no more diffs would be sent. Memory may become available again
+      // later.
       failed(e.toString());
       LOG.error("volume {}: sending diffs to {} failed", volume.name(), archive, e);
     }
     return moved;
   }
 
-  /** There is no limit while diffs fill the disk (rule P16). */
+  /** The rate limit, which is lifted while diffs are filling the disk (rule P16). */
   private long bytesPerSecondMax() {
     long limit =
         volume
@@ -158,7 +158,7 @@ final class WdiffSender implements Runnable {
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
-          throw new IOException("an offer of diffs was answered with " + other.words());
+          throw new IOException("unexpected reply to an offer of diffs: " + other.words());
     }
   }
 
@@ -193,9 +193,10 @@ final class WdiffSender implements Runnable {
   }
 
   /**
-   * Whether the files of the diff are damaged, or cannot be read for minutes. Then the diff is put
-   * aside, because it would block all later ones. The storage sends that log again if it still has
-   * it. Otherwise, the archive has a gap, as after the loss of a proxy.
+   * Whether the diff's files are damaged or have been unreadable for minutes. If so, the diff is
+   * quarantined, because it would block all later ones. The storage server resends that part of the
+   * log if it is still available. Otherwise, the archive is left with a gap, as if a proxy had been
+   * lost.
    */
   private boolean isLost(SpooledDiff diff) throws IOException {
     Optional<String> damage = damage(diff);
@@ -228,7 +229,7 @@ final class WdiffSender implements Runnable {
       }
       case CLOSED_SESSION -> {
         LOG.warn(
-            "volume {}: {} accepts no more diffs of session {}: {}",
+            "volume {}: {} no longer accepts diffs from session {}: {}",
             volume.name(),
             archive,
             diff.id().session(),
@@ -237,7 +238,7 @@ final class WdiffSender implements Runnable {
       }
       case GID_CONFLICT -> {
         LOG.error(
-            "volume {}: {} has a different {}: {}",
+            "volume {}: {} has a different version of {}: {}",
             volume.name(),
             archive,
             diff.diff(),
@@ -253,10 +254,7 @@ final class WdiffSender implements Runnable {
     };
   }
 
-  /**
-   * Tells the storage first: as soon as the diff is out of the way, the storage might send it
-   * again.
-   */
+  /** Notifies the storage server before removing the diff, to prevent an immediate resend. */
   private boolean never(SpooledDiff diff, List<String> archives, RefusalCode code, String found)
       throws IOException {
     volume.contradicted(diff.id().session(), code, "%s: %s".formatted(archive, found));
@@ -274,12 +272,12 @@ final class WdiffSender implements Runnable {
     trouble = Optional.empty();
   }
 
-  /** Set the reason before the failure, because whoever sees the failure asks for the reason. */
+  /** Sets the reason first, so that any thread that sees the failure also sees the reason. */
   private void failed(String reason) {
     trouble = Optional.of(reason);
     if (failingSince.isEmpty()) {
       failingSince = Optional.of(parts.time().now());
-      LOG.warn("volume {}: {} does not accept its diffs: {}", volume.name(), archive, reason);
+      LOG.warn("volume {}: {} is not accepting diffs: {}", volume.name(), archive, reason);
     }
   }
 
@@ -287,7 +285,7 @@ final class WdiffSender implements Runnable {
     return failingSince.isPresent();
   }
 
-  /** Tries again at once after a failure. */
+  /** Retries immediately if the last attempt failed. */
   void kick() {
     kicked.open();
     arrivals.open();

@@ -52,7 +52,7 @@ final class WlogIntake {
   private final AtomicBoolean left = new AtomicBoolean();
 
   /**
-   * @param diff empty if the proxy has this diff already
+   * @param diff empty if the proxy already has this diff
    */
   private record Made(Interval interval, Optional<Converted> diff) implements Closeable {
     @Override
@@ -78,10 +78,12 @@ final class WlogIntake {
   }
 
   /**
-   * @param newer the record for the storage, which has an older one
+   * @param newer the proxy's record, to be sent back if the storage server's is older
    */
   void run(Optional<Signed> newer) throws RefusedException, IOException, InterruptedException {
-    // Without room, refuse at once, so that the storage asks another proxy before it sends any log.
+    // If there is no space, refuse immediately, so that the storage server tries another proxy
+    // before
+    // sending any log.
     volume.spool().files().requireRoom(0);
     channel.send(Frame.of(new Message.WlogReady(newer)));
     Thread converter = parts.time().fork("convert " + volume.name(), this::convertAll);
@@ -106,25 +108,26 @@ final class WlogIntake {
       }
       case Message other -> {
         frame.payload().close();
-        throw new IOException("a wlog transfer got " + other.words());
+        throw new IOException("unexpected message in a wlog transfer: " + other.words());
       }
     }
   }
 
-  /** The storage may have begun with an old record, from before it was replaced (rule U9). */
+  /** Rechecks the sender: the volume may have moved to another storage server (rule U9). */
   private void requireSender() throws RefusedException {
     WlogIntakes.requireSender(channel.peer(), volume.record());
   }
 
   private void interval(Cut begin, Cut end) throws IOException, InterruptedException {
     if (begin.session() != session.number())
-      throw new IOException("%s is not a cut of %s".formatted(begin, session));
+      throw new IOException("cut %s does not belong to %s".formatted(begin, session));
     if (end.session() != begin.session() || end.gid() != begin.gid() + 1)
-      throw new IOException("%s is not the cut after %s".formatted(end, begin));
+      throw new IOException("cut %s does not directly follow %s".formatted(end, begin));
     long bytes = Interval.bytes(begin, end);
     if (bytes > received.bufferBytes())
       throw new IOException(
-          "an interval of %d bytes, at most %d".formatted(bytes, received.bufferBytes()));
+          "an interval of %d bytes exceeds the limit of %d"
+              .formatted(bytes, received.bufferBytes()));
     BufferPool.Lease lease = received.take();
     try {
       fill(lease.buffer().clear().limit((int) bytes), begin.lsid());
@@ -146,10 +149,10 @@ final class WlogIntake {
             || payload.sizeBytes() % LogLayout.LOG_BLOCK != 0
             || payload.sizeBytes() > into.remaining())
           throw new IOException(
-              "expected packs from lsid %d, at most %d bytes; got %s with %d"
+              "expected packs starting at lsid %d, up to %d bytes; got %s with %d bytes"
                   .formatted(lsid, into.remaining(), frame.message().words(), payload.sizeBytes()));
         if (payload.firstDamagedBlock() >= 0)
-          throw new IOException("the packs at lsid %d were damaged in transfer".formatted(lsid));
+          throw new IOException("the packs at lsid %d were damaged in transit".formatted(lsid));
         into.put(payload.bytes());
       }
     }
@@ -221,7 +224,7 @@ final class WlogIntake {
         });
   }
 
-  // ---- what goes wrong in either
+  // ---- error handling for both threads
 
   private interface Step {
     void run() throws RefusedException, IOException, InterruptedException;
@@ -235,12 +238,13 @@ final class WlogIntake {
           Refusal.of(RefusalCode.NO_SPACE, "the proxy has no space left")
               .attempted("receive the log of %s".formatted(volume.name()))
               .found(e.getMessage())
-              .next("free some space on the proxy, or start its archives again"));
+              .next("free some space on the proxy, or restart the archives that it sends to"));
     } catch (RefusedException e) {
       leave(e.refusal());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
-      // The next conversation may find enough memory again. But if this thread died without an
-      // answer, the other threads would wait for ever.
+      // Running out of memory is not fatal: the next conversation may succeed. This thread must
+      // still
+      // reply, or the other threads would wait forever.
       LOG.warn("volume {}: {}", volume.name(), e.toString(), e instanceof IOException ? null : e);
       leave(
           Refusal.of(RefusalCode.SERVER_FAILED, "the proxy could not store the log")

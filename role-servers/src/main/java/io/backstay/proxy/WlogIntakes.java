@@ -23,11 +23,12 @@ import java.util.Optional;
 import java.util.concurrent.locks.Condition;
 
 /**
- * The log transfers in progress, at most one per volume and storage: while the target changes, two
- * storages send their logs (rule R8). A second transfer ends the first one and begins after it.
+ * The log transfers in progress, at most one per volume and storage server. (While the target
+ * changes, two storage servers send their logs; see rule R8.) A second transfer from the same
+ * server stops the first and waits for it to exit.
  */
 final class WlogIntakes {
-  /** Number of intervals that are received in parallel, for all volumes together. */
+  /** Maximum number of intervals received in parallel, across all volumes. */
   private static final int RECEIVED_MAX = 2;
 
   private final RoleParts parts;
@@ -48,14 +49,15 @@ final class WlogIntakes {
     this.converted = parts.buffers(1, ConversionMemory.bytes(compressors));
   }
 
-  /** Handles the whole conversation, from {@code OpenWlog} until the storage ends it. */
+  /** Handles the whole conversation, from {@code OpenWlog} until the storage server ends it. */
   void take(Channel channel, Message.OpenWlog open)
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord theirs = parts.records().check(open.record());
     authorise(channel.peer(), theirs);
     if (open.blockBytes() != LogLayout.LOG_BLOCK)
       throw new RefusedException(
-          RefusalCode.UNSUPPORTED, "a log with blocks of %d bytes".formatted(open.blockBytes()));
+          RefusalCode.UNSUPPORTED,
+          "unsupported log block size of %d bytes".formatted(open.blockBytes()));
     Optional<Signed> newer = volumes.exchange(theirs, open.record());
     String volume = theirs.volume();
     Sender sender = new Sender(volume, channel.peer().name());
@@ -82,7 +84,7 @@ final class WlogIntakes {
     Authorisation.require(peer, "send the log of " + record.volume(), Role.STORAGE);
     requireSender(peer, record);
     String self = parts.config().name();
-    if (record.shipping().filter(its -> its.proxies().contains(self)).isEmpty())
+    if (record.shipping().filter(shipping -> shipping.proxies().contains(self)).isEmpty())
       throw refused(
           peer,
           record,
@@ -90,16 +92,18 @@ final class WlogIntakes {
               .formatted(record.shipping().map(Shipping::proxies).orElse(List.of()), self));
   }
 
-  /** A storage may send only the log of its own volumes (rule K5). */
+  /** A storage server may send logs only for its own volumes (rule K5). */
   static void requireSender(Peer peer, ProtectionRecord record) throws RefusedException {
     if (!record.sendsLog(peer.name())) throw refused(peer, record, "storage " + record.storage());
   }
 
   private static RefusedException refused(Peer peer, ProtectionRecord record, String named) {
     return new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "this storage may not send this log here")
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED,
+                "this storage server is not allowed to send this log to this proxy")
             .attempted("send the log of %s from %s".formatted(record.volume(), peer.name()))
-            .found("the record names " + named));
+            .found("the volume record lists " + named));
   }
 
   private void begin(Sender sender, Channel channel) throws InterruptedException {
@@ -119,7 +123,7 @@ final class WlogIntakes {
     }
   }
 
-  /** Ends the running transfers of the volume, if any, and returns when they have ended. */
+  /** Stops the volume's running transfers, if any, and waits for them to exit. */
   void displace(String volume) throws InterruptedException {
     try (var _ = lock.hold()) {
       for (List<Channel> open; !(open = of(volume)).isEmpty(); ended.await())

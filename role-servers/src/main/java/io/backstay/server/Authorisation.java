@@ -8,9 +8,7 @@ import io.backstay.wire.Peer;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * Checks that a peer has one of some roles (rule K5). {@link CommandRights} does it for commands.
- */
+/** Checks a peer's role (rule K5). For commands, see {@link CommandRights}. */
 public final class Authorisation {
   private Authorisation() {}
 
@@ -27,13 +25,13 @@ public final class Authorisation {
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.NOT_AUTHORISED,
-                "the role %s may not do that".formatted(peer.role().word()))
+                "the %s role is not allowed to do this".formatted(peer.role().word()))
             .attempted(what)
             .found("certificate of %s, role %s".formatted(peer.name(), peer.role().word()))
             .next(
                 allowed.contains(Role.OPERATOR)
-                    ? "run the command on the first host of the group, or with an operator's key"
-                    : "only these roles may: "
+                    ? "run the command on the group's first host, or use an operator key"
+                    : "allowed roles: "
                         + allowed.stream()
                             .map(Role::word)
                             .sorted()

@@ -11,10 +11,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Where the catalog of the group may be (rule N2). At first that is the address of the
- * configuration. If its host is lost, another host of the group takes over, and uses the same port.
- * If its host gets another address, the catalog calls from there (rule N6). Whoever answers has to
- * show the catalog's certificate, and a state that continues the one that is known here.
+ * The possible addresses of the group's catalog (rule N2). The configured address is used first. If
+ * the catalog's host is lost, another host in the group takes over on the same port. If the host's
+ * address changes, the catalog connects from the new address (rule N6). The server that answers
+ * must present the catalog's certificate and a state that descends from our copy.
  */
 final class CatalogAddresses {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogAddresses.class);
@@ -22,7 +22,7 @@ final class CatalogAddresses {
   private final GroupDialer dialer;
   private volatile String current;
 
-  /** Host from which the catalog called last. */
+  /** The host from which the catalog last connected. */
   private volatile Optional<String> caller = Optional.empty();
 
   CatalogAddresses(String configured, GroupDialer dialer) {
@@ -30,7 +30,6 @@ final class CatalogAddresses {
     this.dialer = dialer;
   }
 
-  /** Where it was found last. */
   String current() {
     return current;
   }
@@ -40,29 +39,29 @@ final class CatalogAddresses {
   }
 
   /**
-   * @param servers of the group, as far as they are known
-   * @throws UnreachableException of the current address, if there is no other
+   * @param servers the known servers of the group
+   * @throws UnreachableException naming the current address, if no alternative is available
    */
   Channel open(List<ServerRecord> servers)
       throws RefusedException, UnreachableException, InterruptedException {
     try {
       return dialer.openCatalog(current);
-    } catch (UnreachableException away) {
+    } catch (UnreachableException unreachable) {
       for (String other : others(servers)) {
         try {
           Channel channel = dialer.openCatalog(other);
-          LOG.warn("the catalog is at {} now, and no longer at {}", other, current);
+          LOG.warn("the catalog is now at {} instead of {}", other, current);
           current = other;
           return channel;
         } catch (UnreachableException e) {
           LOG.debug("no catalog at {}: {}", other, e.getMessage());
         }
       }
-      throw away;
+      throw unreachable;
     }
   }
 
-  /** The same port of the host that called, and of all other hosts. */
+  /** Alternative addresses: the same port on the catalog's last host and on all other hosts. */
   private List<String> others(List<ServerRecord> servers) {
     String host = ServerRecord.hostOf(current);
     String port = current.substring(current.lastIndexOf(':'));

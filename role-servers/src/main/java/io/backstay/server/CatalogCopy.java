@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A server's copy of the catalog in the file {@code catalog-copy}. With this copy, the server can
- * work while the catalog does not answer (rule K1). Integers are little-endian.
+ * work while the catalog is unreachable (rule K1). Integers are little-endian.
  *
  * <pre>
  *  off  size  field
@@ -42,7 +42,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     Objects.requireNonNull(records, "records");
   }
 
-  /** Loads the copy in the directory. A damaged copy is logged and counts as missing. */
+  /** Loads the copy in the directory. A damaged copy is logged and treated as missing. */
   public static Optional<CatalogCopy> load(Directory directory) throws IOException {
     return directory.has(FILE)
         ? read(directory.read(FILE), directory.description())
@@ -50,15 +50,15 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
   }
 
   /**
-   * The same for the content of such a file.
+   * Like {@link #load}, but from the file's content.
    *
-   * @param where for the log
+   * @param where the location, for log messages
    */
   public static Optional<CatalogCopy> read(byte[] file, String where) {
     try {
       return Optional.of(decode(file));
     } catch (DamagedCopyException e) {
-      LOG.warn("{} of {} is not used: {}", FILE, where, e.getMessage());
+      LOG.warn("{} of {} is ignored: {}", FILE, where, e.getMessage());
       return Optional.empty();
     }
   }
@@ -68,7 +68,6 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     directory.publish(FILE, encode());
   }
 
-  /** The content of the file. */
   public byte[] encode() {
     byte[] content = Cbor.write(this);
     ByteBuffer out =
@@ -81,7 +80,8 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
   static CatalogCopy decode(byte[] file) throws DamagedCopyException {
     ByteBuffer in = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
     if (file.length <= HEADER_BYTES || in.getInt(0) != MAGIC) {
-      throw new DamagedCopyException("%d bytes that do not begin with BKCC".formatted(file.length));
+      throw new DamagedCopyException(
+          "the file (%d bytes) does not begin with BKCC".formatted(file.length));
     }
     if (in.getInt(4) != VERSION) {
       throw new DamagedCopyException("version %d, expected 1".formatted(in.getInt(4)));
@@ -91,11 +91,12 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
         || contentBytes > CONTENT_BYTES_MAX
         || contentBytes != file.length - HEADER_BYTES) {
       throw new DamagedCopyException(
-          "%d bytes, its header says %d of content".formatted(file.length, contentBytes));
+          "the file has %d bytes, but its header declares %d bytes of content"
+              .formatted(file.length, contentBytes));
     }
     if (in.getInt(12) != checksum(in)) {
       throw new DamagedCopyException(
-          "checksum %08x, its header says %08x".formatted(checksum(in), in.getInt(12)));
+          "the checksum is %08x, but the header says %08x".formatted(checksum(in), in.getInt(12)));
     }
     byte[] content = new byte[contentBytes];
     in.get(HEADER_BYTES, content);
@@ -113,7 +114,6 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     return (int) crc.getValue();
   }
 
-  /** The file is damaged. */
   static final class DamagedCopyException extends Exception {
     private static final long serialVersionUID = 1L;
 

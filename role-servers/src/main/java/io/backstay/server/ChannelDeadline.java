@@ -5,10 +5,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.Channel;
 import java.time.Duration;
 
-/**
- * A time limit for a conversation: closes the channel after this time, unless this object is closed
- * before.
- */
+/** Closes the channel when a timeout expires, unless this object is closed first. */
 final class ChannelDeadline implements AutoCloseable {
   private final Channel channel;
   private final Duration limit;
@@ -37,7 +34,6 @@ final class ChannelDeadline implements AutoCloseable {
     }
   }
 
-  /** Whether the time limit has closed the channel. */
   boolean passed() {
     return passed;
   }

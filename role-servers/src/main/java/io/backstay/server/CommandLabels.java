@@ -3,7 +3,7 @@ package io.backstay.server;
 import io.backstay.wire.Command;
 import org.slf4j.MDC;
 
-/** Adds volume and operation to each log line that is written while a command is answered. */
+/** Adds the volume and operation to each log line written while a command is being handled. */
 final class CommandLabels implements AutoCloseable {
   private static final String VOLUME = "volume";
   private static final String OPERATION = "operation";

@@ -22,10 +22,10 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Decides who may send which command (rules K5, U9). The role of the certificate must allow it. A
- * storage, proxy or archive gets answers only about volumes whose record names it.
+ * Decides who may send which command (rules K5, U9). The role in the peer's certificate must allow
+ * the command. Storage servers, proxies and archives may query only the volumes assigned to them.
  *
- * @param known this server's record of a volume, if it has one
+ * @param known looks up this server's record of a volume
  */
 public record CommandRights(Servers servers, Function<String, Optional<ProtectionRecord>> known) {
   private static final Set<Role> ALL = EnumSet.complementOf(EnumSet.of(Role.CLIENT));
@@ -34,7 +34,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
   private static final Set<Command.ListOperations.Which> OPEN_LISTS =
       EnumSet.of(Command.ListOperations.Which.RUNNING, Command.ListOperations.Which.LAST_PROOFS);
 
-  /** Anybody with access to Temporal can control a worker, so it may not do all. */
+  /** Anybody with access to Temporal can control a worker, so a worker's rights are limited. */
   private static final Set<Role> RUNS = EnumSet.of(Role.OPERATOR, Role.WORKER);
 
   /**
@@ -53,7 +53,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
 
   private static Set<Role> roles(Command command) {
     return switch (command) {
-      // questions without secrets
+      // queries that reveal no secrets
       case Command.Unknown _,
           Command.Describe _,
           Command.DescribeWorker _,
@@ -66,9 +66,9 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.MayDestroy _ ->
           ALL;
 
-      // Without these, 'doctor' on a joined host would miss blocked runs and late verifications.
+      // 'doctor' on a joined host needs these lists to find blocked runs and overdue verifications.
       case Command.ListOperations list when OPEN_LISTS.contains(list.which()) -> ALL;
-      // runs
+      // commands for runs
       case Command.ForOperations _,
           Command.FindOwnPlace _,
           Command.AskAboutPaths _,
@@ -94,7 +94,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       case Command.ForDqlite _ -> EnumSet.of(Role.WORKER);
       case Command.SignOfLife _ -> EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
 
-      // operators: what makes clients wait, keeps or discards data, or permits that
+      // operators only: commands that stall clients, keep or discard data, or permit such actions
       case Command.StopVolume _,
           Command.StartVolume _,
           Command.ResetVolume _,
@@ -115,10 +115,10 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           OPERATOR;
       case Command.WriteServer _, Command.RemoveServer _ -> EnumSet.of(Role.OPERATOR, Role.CATALOG);
 
-      // other servers with the same volume
+      // also allowed for other servers of the same volume
       case Command.ListPoints _ -> ALL;
-      // A proxy holds the point from which another archive will continue (rule R4), an archive one
-      // from which it heals its own data.
+      // A proxy takes a hold on the point where another archive will resume (rule R4). An archive
+      // takes a hold on the point it uses to heal its own data.
       case Command.TakeHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.PROXY, Role.ARCHIVE);
       case Command.ReleaseHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.ARCHIVE);
       case Command.AgreeSession _, FindLastWrites _, FindNewestCut _ -> EnumSet.of(Role.STORAGE);
@@ -127,25 +127,26 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
   }
 
   /**
-   * If this server does not know the volume, its answer has no secrets.
+   * Checks that the peer is involved with the volume. The check passes for an unknown volume,
+   * because a reply about it reveals nothing.
    *
-   * @throws RefusedException {@code not-authorised} if the peer is a server that has nothing to do
-   *     with the volume
+   * @throws RefusedException {@code not-authorised} if the peer is an unrelated server
    */
   public void requireNamed(Peer peer, String volume)
       throws RefusedException, IOException, InterruptedException {
     Optional<ProtectionRecord> here = known.apply(volume);
     if (here.isEmpty() || names(here.get(), peer)) return;
-    // Another server may have got a newer record first.
+    // The peer may have received a newer record before this server did.
     Optional<ProtectionRecord> newest =
         Optional.ofNullable(servers.catalog().volumes().get(volume));
-    if (newest.filter(its -> names(its, peer)).isPresent()) return;
+    if (newest.filter(record -> names(record, peer)).isPresent()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "this server has nothing to do with the volume")
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED, "the requesting server is not assigned to the volume")
             .attempted("ask about " + volume)
-            .next("give the command on the first host of the group, as an operator")
+            .next("run the command as an operator on the group's first host")
             .found(
-                "the record names %s, %s and %s, not %s"
+                "the volume record lists %s, %s and %s, but not %s"
                     .formatted(
                         here.get().storages(),
                         here.get().shipping().map(Shipping::allProxies).orElse(List.of()),

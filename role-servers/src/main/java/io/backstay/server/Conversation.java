@@ -28,17 +28,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the requests of one connection, one after the other, or hands the connection to the role
- * for a transfer. If a request fails, the error is its answer and the connection stays open (rule
- * K7). If a transfer fails, the peer gets the error and the connection ends.
+ * Answers the requests on one connection in sequence, or hands the connection to the role for a
+ * transfer. If a request fails, the error is sent as the reply and the connection stays open (rule
+ * K7). If a transfer fails, the error is sent to the peer and the connection is closed.
  */
 final class Conversation {
   private static final Logger LOG = LoggerFactory.getLogger(Conversation.class);
 
   /**
-   * After a refusal in the middle of a transfer, the peer's remaining data are read and discarded
-   * for this time. If the connection were closed at once, it would be reset, and the peer would not
-   * get the reason.
+   * How long to read and discard the peer's remaining data after refusing a transfer midway.
+   * Closing at once would reset the connection, and the peer would not receive the reason.
    */
   private static final Duration LINGER = Duration.ofSeconds(5);
 
@@ -49,11 +48,10 @@ final class Conversation {
   private final MeterRegistry metrics;
   private final Time time;
 
-  /** Why the last transfer was refused. */
   private Optional<Refusal> refused = Optional.empty();
 
   /**
-   * @param otherHistory the history of the peer, if it is in another one than this server
+   * @param otherHistory the peer's history, if it differs from this server's
    */
   Conversation(
       Channel channel,
@@ -73,15 +71,15 @@ final class Conversation {
   /** Returns when the peer has closed the connection. */
   void run() throws IOException, InterruptedException {
     while (answer()) {}
-    // From here on, nothing refers to the refused message, which may need much memory.
+    // The refused message, which may be large, can now be garbage-collected.
     if (refused.isPresent()) leave(refused.get());
   }
 
-  /** Answers the next message. Returns false if it was the last one. */
+  /** Handles the next message. Returns false if that was the last message. */
   private boolean answer() throws IOException, InterruptedException {
     Frame frame = channel.receive();
     frame.payload().close();
-    // Only operators send long requests, such as a recovery kit (rule U9).
+    // Only operators send large requests, such as a recovery kit (rule U9).
     Message message =
         frame.message() instanceof Message.Part first && channel.peer().role() == Role.OPERATOR
             ? LongMessages.join(channel, first)
@@ -107,28 +105,28 @@ final class Conversation {
       if (LongMessages.mayAnswer(command)) LongMessages.send(channel, new Message.Answer(reply));
       else send(reply);
     } catch (IllegalArgumentException tooLarge) {
-      LOG.error("the answer to {} is too large", command, tooLarge);
+      LOG.error("the response to {} is too large", command, tooLarge);
       send(new Reply.Refused(failed("answer", tooLarge)));
     }
-    // The peer has to say Hello again on a new connection, because one side may have changed its
-    // history by then.
+    // The peer must reconnect and repeat the handshake, because either side may switch to another
+    // history in the meantime.
     return !(reply instanceof Reply.Refused refused)
         || refused.refusal().code() != RefusalCode.OTHER_HISTORY;
   }
 
   /**
-   * Numbers and data of different histories must never be mixed. So only questions about the
-   * servers themselves are answered (rule J3).
+   * Numbers and data from different histories must never be mixed, so a peer in another history may
+   * only ask about the server itself (rule J3).
    */
   private void requireSameHistory(String attempted) throws RefusedException {
     if (otherHistory.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.OTHER_HISTORY,
-                "the two servers are in different histories of the group")
+                "the two servers have diverged: they follow different histories of the group")
             .attempted(attempted)
-            .found("%s is in history %s".formatted(channel.peer().name(), otherHistory.get()))
-            .next("backstay doctor shows which server differs, and what to do"));
+            .found("%s follows history %s".formatted(channel.peer().name(), otherHistory.get()))
+            .next("run 'backstay doctor' to see which server has diverged and how to fix it"));
   }
 
   private Reply reply(Command command) throws InterruptedException {
@@ -137,8 +135,8 @@ final class Conversation {
       return switch (command) {
         case Command.Unknown unknown ->
             new Reply.Refused(
-                Refusal.of(RefusalCode.UNSUPPORTED, "this server does not know that command")
-                    .found("a command of a newer release, sent by " + peer.name())
+                Refusal.of(RefusalCode.UNSUPPORTED, "this server does not recognise the command")
+                    .found("a command from a newer release, sent by " + peer.name())
                     .next("upgrade this server"));
         case Command.Describe _ -> self.facts();
         case Command.Rejoin(String history) -> {
@@ -229,7 +227,7 @@ final class Conversation {
     return Refusal.of(RefusalCode.SERVER_FAILED, "the server failed to execute the command")
         .attempted(what)
         .found(cause.toString())
-        .next("see the server's log; Backstay tries again automatically");
+        .next("see the server's log; Backstay retries automatically");
   }
 
   private void leave(Refusal refusal) throws IOException, InterruptedException {

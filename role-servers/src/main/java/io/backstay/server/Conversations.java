@@ -16,13 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Accepts the connections to a server. Each gets a virtual thread, which exchanges Hello and then
- * runs a {@link Conversation}. This is the same for all roles. Works on any {@link Network}.
+ * Accepts connections to a server. Each connection gets a virtual thread, which exchanges Hello and
+ * then runs a {@link Conversation}. Shared by all roles; works on any {@link Network}.
  */
 public final class Conversations implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Conversations.class);
 
-  /** Pause after an error that does not end the listener, such as too many open files. */
+  /** Pause after an error that is not fatal to the listener, such as too many open files. */
   private static final Duration ACCEPT_PAUSE = Duration.ofSeconds(1);
 
   private final Network.Listener listener;
@@ -55,21 +55,21 @@ public final class Conversations implements AutoCloseable {
         .register(metrics);
   }
 
-  /** Begins to accept connections. */
+  /** Starts accepting connections. */
   public void start() {
     time.fork("accept at " + listener.address(), this::acceptAll);
   }
 
-  /** The address for other servers, with the real port. */
+  /** The address that other servers connect to, with the actual port. */
   public String address() {
     return listener.address();
   }
 
-  /** Closes the connections of servers that were removed from the group (rule N4). */
+  /** Closes connections from servers that have been removed from the group (rule N4). */
   void closeStrangers() {
     for (Channel channel : open) {
       if (hello.isMember(channel)) continue;
-      LOG.warn("{} does not belong to the group any more", channel.peer().name());
+      LOG.warn("{} no longer belongs to the group", channel.peer().name());
       channel.close();
     }
   }
@@ -86,15 +86,15 @@ public final class Conversations implements AutoCloseable {
     try {
       Channel channel = listener.accept();
       open.add(channel);
-      // {@code close} sets this flag first and then closes the open connections. So a connection
-      // that was added too late is closed here.
+      // {@code close} sets this flag before closing the open connections, so any connection added
+      // after that must be closed here.
       if (closed) channel.close();
       time.fork("conversation with " + channel.peer().name(), () -> serve(channel));
     } catch (ChannelClosedException e) {
-      LOG.debug("no more connections are accepted: {}", e.getMessage());
+      LOG.debug("no longer accepting connections: {}", e.getMessage());
       closed = true;
     } catch (IOException e) {
-      LOG.error("no connection could be accepted at {}", listener.address(), e);
+      LOG.error("could not accept a connection on {}", listener.address(), e);
       time.sleep(ACCEPT_PAUSE);
     }
   }
@@ -118,12 +118,12 @@ public final class Conversations implements AutoCloseable {
     }
   }
 
-  /** Accepts no more connections. Open connections continue. */
+  /** Stops accepting connections. Open connections are not affected. */
   public void stopListening() {
     listener.close();
   }
 
-  /** Accepts no more connections and closes the open ones. */
+  /** Stops accepting connections and closes the open ones. */
   @Override
   public void close() {
     closed = true;

@@ -18,33 +18,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Breaks the crash loop of a server that dies whenever it resumes an operation or reopens an export
- * (rule G6). The work is never given up, because the deaths may have another cause.
+ * Breaks crash loops caused by resuming an operation or reopening an export (rule G6). Such work is
+ * never abandoned, because the crashes may have another cause.
  *
- * <p><b>Counting.</b> A dying process cannot record anything, so a death is counted in advance,
- * before the work is resumed. Durable progress takes it back. New work writes nothing: unfinished
- * work without a note has seen one death. A clean stop resets all counts, so an operator who has
- * removed the cause can restart the server and need not wait.
+ * <p><b>Counting.</b> A crashing process cannot record anything, so a crash is counted in advance,
+ * before the work is resumed. Durable progress resets the count. Nothing is written for new work:
+ * unfinished work without a stored note counts as one crash. A clean stop resets all counts, so an
+ * operator who has fixed the cause can restart the server without waiting.
  *
- * <p><b>Waiting.</b> From the third death on, the work waits for a delay that doubles each time.
- * Then only one such piece of work runs at a time, so that the next death is counted against the
- * right one, and the others get their chance to make progress.
+ * <p><b>Backoff.</b> Starting with the third crash, the work is delayed, and the delay doubles each
+ * time. Delayed tasks run one at a time, so that the next crash is attributed to the right task and
+ * the others can make progress.
  *
- * <p>The file is only a hint. If it is lost or cannot be written, work is resumed without a delay.
+ * <p>The notes file is only a hint. If it is lost or cannot be written, work resumes without delay.
  */
 public final class CrashGuard {
   private static final Logger LOG = LoggerFactory.getLogger(CrashGuard.class);
   private static final String FILE = "resumed-work";
 
-  /** Fewer deaths prove nothing: a process may be killed at any moment. */
+  /** Fewer crashes prove nothing: a process can be killed at any moment. */
   private static final int DEATHS_MIN = 3;
 
-  /** Longer than the time between two retries of a run or a proxy, so that they get through. */
+  /** Longer than the retry interval of runs and proxies, so that their retries can succeed. */
   private static final Duration FIRST_DELAY = Duration.ofSeconds(15);
 
   private static final int DOUBLED_MAX = 8;
 
-  /** Work that runs this long without progress or a crash no longer holds up other delayed work. */
+  /** How long a task may block other tasks without making progress or crashing. */
   private static final Duration TURN_MAX = Duration.ofMinutes(15);
 
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
@@ -61,9 +61,9 @@ public final class CrashGuard {
   record Notes(Map<String, Note> work) {}
 
   /**
-   * @param deaths in a row without progress, if the process dies now
-   * @param position the furthest that the work has got
-   * @param until the end of its delay, so that further deaths do not postpone it
+   * @param deaths consecutive crashes without progress, assuming the process crashes now
+   * @param position the furthest position the work has reached
+   * @param until when the delay expires; stored so that further crashes do not extend it
    */
   record Note(int deaths, long position, Optional<Instant> until) {
     Note(int deaths, long position) {
@@ -71,7 +71,7 @@ public final class CrashGuard {
     }
   }
 
-  /** Why work may not run now, and when to ask again. */
+  /** Why the work is not allowed to run yet, and when to ask again. */
   public record Wait(String reason, Duration duration) {}
 
   public CrashGuard(Directory server, Time time) {
@@ -79,19 +79,19 @@ public final class CrashGuard {
     this.time = time;
   }
 
-  /** Reads the notes of earlier processes. Call it before any work is resumed. */
+  /** Reads the notes left by earlier processes. Call this before resuming any work. */
   public void load() {
     try (var _ = lock.hold()) {
       file.load().ifPresent(found -> notes.putAll(found.work()));
     } catch (IOException e) {
-      LOG.warn("earlier crashes are not known: {}", e.getMessage());
+      LOG.warn("cannot read the record of earlier crashes: {}", e.getMessage());
     }
   }
 
-  /** Watches work that begins in this process. */
+  /** Tracks work that starts in this process. */
   public Watched begin(String id, Stability.Resumed work, long position) {
     try (var _ = lock.hold()) {
-      if (notes.remove(id) != null) publish(); // of an earlier run of the same operation
+      if (notes.remove(id) != null) publish(); // left by an earlier run of this operation
       Watched one = new Watched(id, work, new Note(1, position), 0);
       watched.put(id, one);
       return one;
@@ -99,7 +99,7 @@ public final class CrashGuard {
   }
 
   /**
-   * Watches work that an earlier process left unfinished.
+   * Tracks work that an earlier process left unfinished.
    *
    * @param position any durable number that grows when the work makes progress
    */
@@ -115,14 +115,14 @@ public final class CrashGuard {
     }
   }
 
-  /** Drops the notes of work that has ended. Call it when all other work has been resumed. */
+  /** Drops the notes for finished work. Call after all unfinished work has been resumed. */
   public void forgetEnded() {
     try (var _ = lock.hold()) {
       if (notes.keySet().retainAll(watched.keySet())) publish();
     }
   }
 
-  /** The process is about to stop cleanly, which ends any series of deaths. */
+  /** Resets all crash counts, because the process is about to stop cleanly. */
   public void stop() {
     try (var _ = lock.hold()) {
       watched.forEach((id, one) -> notes.put(id, new Note(0, one.note.position())));
@@ -146,7 +146,7 @@ public final class CrashGuard {
     try {
       file.publish(new Notes(notes));
     } catch (IOException e) {
-      LOG.warn("a crash loop would not be noticed: {}", e.toString());
+      LOG.warn("crash loops cannot be detected: {}", e.toString());
     }
   }
 
@@ -156,7 +156,7 @@ public final class CrashGuard {
     private final Stability.Resumed work;
     private Note note;
 
-    /** Before this process started, and since the last progress. */
+    /** Number of crashes since the work last made progress, as of process start. */
     private int deaths;
 
     private long dueNanos;
@@ -174,7 +174,7 @@ public final class CrashGuard {
       return deaths >= DEATHS_MIN;
     }
 
-    /** A stored time can only shorten the delay, because the clock may have been changed. */
+    /** Caps the stored expiry at a full delay from now, because the clock may have changed. */
     private void delay() {
       Instant now = time.now();
       Instant latest = now.plus(CrashGuard.delay(deaths));
@@ -185,7 +185,7 @@ public final class CrashGuard {
       LOG.warn("{} is delayed until {}, after {} crashes", work.words(), until, deaths);
     }
 
-    /** Call it before each attempt. If it returns nothing, the attempt may begin. */
+    /** Call before each attempt. An empty result means that the attempt may start. */
     public Optional<Wait> tryToRun() {
       try (var _ = lock.hold()) {
         if (ended) return Optional.empty();
@@ -201,11 +201,12 @@ public final class CrashGuard {
       }
     }
 
-    /** As {@link #tryToRun}, but only looks. */
+    /** Like {@link #tryToRun}, but without side effects. */
     public Optional<Wait> obstacle() {
       try (var _ = lock.hold()) {
         if (!isSuspect()) return Optional.empty();
-        String why = "crashed %d times in a row while this work made no progress".formatted(deaths);
+        String why =
+            "crashed %d times in a row without making progress on this task".formatted(deaths);
         long left = dueNanos - time.nanos();
         if (left > 0) {
           Instant until = note.until().orElseGet(time::now).truncatedTo(ChronoUnit.SECONDS);
@@ -219,12 +220,12 @@ public final class CrashGuard {
       }
     }
 
-    /** The work has durably got this far in this process. */
+    /** Records that the work has durably reached this position in this process. */
     public void reached(long position) {
       progress(position, 0);
     }
 
-    /** An attempt has found that the work had got this far before the last death. */
+    /** Records that the work had already reached this position before the last crash. */
     public void continuesAt(long position) {
       progress(position, 1);
     }
@@ -241,14 +242,14 @@ public final class CrashGuard {
       }
     }
 
-    /** The attempt is over and the process has survived it. Other work may have its turn. */
+    /** Called when an attempt has finished without a crash, so that other work can run. */
     public void pause() {
       try (var _ = lock.hold()) {
         turn = turn.filter(one -> one != this);
       }
     }
 
-    /** The work has ended, with or without success. */
+    /** Called when the work has finished, successfully or not. */
     public void end() {
       try (var _ = lock.hold()) {
         ended = true;

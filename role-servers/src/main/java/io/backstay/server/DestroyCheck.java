@@ -16,39 +16,40 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Asks the catalog, directly before a server destroys data, whether the run may still do this (rule
- * K11). The knowledge of the server or Temporal is not enough: a cancelled run may have come back
- * with an older copy of Temporal's database.
+ * Immediately before a server destroys data, asks the catalog whether the run still has permission
+ * (rule K11). Checking the server's or Temporal's state is not enough: restoring an older copy of
+ * Temporal's database may have revived a cancelled run.
  */
 public record DestroyCheck(Servers servers) {
   /**
-   * Returns if the catalog allows it.
+   * Returns normally if the catalog allows the step.
    *
    * @param operation original run id + "/" + step
-   * @param granted time at which an operator allowed it, if that was necessary
-   * @throws RefusedException of class fenced: this run is never allowed to destroy again
-   * @throws IOException if the catalog cannot be asked now; until then, nothing may be destroyed
+   * @param granted the time of the operator's approval, if approval was required
+   * @throws RefusedException of class fenced: this run is permanently barred from destroying data
+   * @throws IOException if the catalog is unavailable; nothing may be destroyed until the catalog
+   *     responds
    */
   public void require(
       String volume, OperationKind kind, String operation, long epoch, Optional<Instant> granted)
       throws RefusedException, IOException, InterruptedException {
     String run = Command.Start.runOf(operation);
-    // A copy that was put aside has no reservations of its own (rule J4).
+    // A quarantined copy has no reservations of its own (rule J4).
     String reserved = Names.volumeOf(volume);
     require(new Command.MayDestroy(reserved, kind, run, epoch, granted.orElse(null)));
   }
 
   /**
-   * The same for a command of an operator without a run: no run may have reserved the volume.
+   * Checks that the volume is not reserved. Used for operator commands that have no run.
    *
-   * @throws RefusedException {@code wrong-state} if a run has
+   * @throws RefusedException {@code wrong-state} if a run has reserved the volume
    */
   public void requireUnheld(String volume, OperationKind kind)
       throws RefusedException, IOException, InterruptedException {
     require(new Command.MayDestroy(volume, kind, "", 0, null));
   }
 
-  /** The same for expired points. The catalog compares the clock of this server (rule T3). */
+  /** Checks that expired points may be deleted. The catalog also checks our clock (rule T3). */
   public void requireExpiry(String volume, String operation, Instant clock)
       throws RefusedException, IOException, InterruptedException {
     String run = Command.Start.runOf(operation);
@@ -56,8 +57,8 @@ public record DestroyCheck(Servers servers) {
   }
 
   /**
-   * Whether the run has cancelled this operation while the server was down (rule G6). False if the
-   * catalog cannot be asked.
+   * Whether the run cancelled this operation while the server was down (rule G6). False if the
+   * catalog is unavailable.
    */
   public boolean isCancelled(String operation, RequestingRun asker) throws InterruptedException {
     if (asker.workflowId().isEmpty()) return false;
@@ -78,15 +79,15 @@ public record DestroyCheck(Servers servers) {
       reply = ask(servers, ask);
     } catch (UnreachableException e) {
       throw new IOException(
-          "no data are destroyed until the catalog allows it: " + e.getMessage(), e);
+          "cannot destroy data without the catalog's approval: " + e.getMessage(), e);
     }
     if (!(reply instanceof Reply.Done))
-      throw new IOException("the catalog answered %s".formatted(reply.words()));
+      throw new IOException("the catalog replied with %s".formatted(reply.words()));
   }
 
   /**
-   * Asks the catalog. Its records are read first. So a catalog that was replaced by an older copy
-   * notices this.
+   * Sends a query to the catalog. Reads the catalog's records first, which lets the catalog detect
+   * whether it was rolled back to an older copy.
    *
    * @throws RefusedException if the catalog refuses
    */
@@ -96,7 +97,9 @@ public record DestroyCheck(Servers servers) {
         servers.catalog().servers(Role.CATALOG).stream()
             .map(ServerRecord::name)
             .findFirst()
-            .orElseThrow(() -> new UnreachableException("no catalog is known here yet", null));
+            .orElseThrow(() ->
+                new UnreachableException(
+                    "this server does not know the catalog's address yet", null));
     Reply reply = servers.call(catalog, question);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     return reply;

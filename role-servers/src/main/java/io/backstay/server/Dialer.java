@@ -6,11 +6,11 @@ import java.io.IOException;
 /** Opens a conversation with another server of the group. */
 public interface Dialer {
   /**
-   * Connects, says Hello and checks that the expected server answers (rule K1).
+   * Connects, exchanges Hello and checks that the expected server answers (rule K1).
    *
    * @param server expected name
    * @param address host:port
-   * @throws IOException with the server, the address and the cause
+   * @throws IOException naming the server, the address and the cause
    */
   Channel dial(String server, String address) throws IOException, InterruptedException;
 }

@@ -4,9 +4,9 @@ import io.backstay.model.GivenCommand;
 import java.io.IOException;
 import java.util.List;
 
-/** The commands that people gave on the host of a server (rule N7). */
+/** The commands that users ran on a server's host (rule N7). */
 public interface GivenCommands {
-  /** Of a server that is not in a group's directory. */
+  /** For a server that is not in a group's directory. */
   GivenCommands NONE =
       new GivenCommands() {
         @Override
@@ -20,6 +20,6 @@ public interface GivenCommands {
 
   void add(GivenCommand command) throws IOException;
 
-  /** The newest ones, oldest first. */
+  /** The most recent commands, oldest first. */
   List<GivenCommand> newest(int count) throws IOException;
 }

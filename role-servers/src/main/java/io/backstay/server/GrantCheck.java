@@ -12,29 +12,29 @@ public interface GrantCheck {
    * Checks the signature, group and expiry, and that the grant is for this run, this server and
    * exactly this step (rule U3).
    *
-   * @param operation original run id, or one that begins with it
-   * @throws RefusedException {@code not-authorised}, with the difference
+   * @param operation original run id, or an id with that prefix
+   * @throws RefusedException {@code not-authorised}, describing the mismatch
    */
   Grant check(Signed signed, String command, String volume, String target, String operation)
       throws RefusedException;
 
   /**
-   * Checks that an operator has permitted this path of this machine for the volume (rule U2).
+   * Checks that an operator has approved this path on this host for the volume (rule U2).
    *
-   * @throws RefusedException {@code not-authorised}, with the difference
+   * @throws RefusedException {@code not-authorised}, describing the mismatch
    */
   default void checkPath(Signed signed, String volume, String path) throws RefusedException {
     throw new RefusedException(
-        RefusalCode.NOT_AUTHORISED, "no permission for paths is accepted here");
+        RefusalCode.NOT_AUTHORISED, "this server does not accept path permissions");
   }
 
   /**
    * Checks signature and group, and that the policy is for this volume.
    *
-   * @throws RefusedException {@code not-authorised}, with the difference
+   * @throws RefusedException {@code not-authorised}, describing the mismatch
    */
   default RetentionPolicy checkShared(Signed signed, String volume) throws RefusedException {
     throw new RefusedException(
-        RefusalCode.NOT_AUTHORISED, "no policy for several volumes is accepted here");
+        RefusalCode.NOT_AUTHORISED, "this server does not accept shared policies");
   }
 }

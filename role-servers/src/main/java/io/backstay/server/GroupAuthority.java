@@ -17,7 +17,7 @@ import io.backstay.wire.Command;
  * Checks signatures against the CA of the group (rules M3, K5).
  *
  * @param server name of this server
- * @param node node of this server
+ * @param node this server's host
  */
 public record GroupAuthority(Authority authority, String server, String node, Time time)
     implements RecordCheck, GrantCheck {
@@ -39,7 +39,7 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
             && grant.server().orElse(server).equals(server);
     if (allows) return grant;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "the grant allows something else")
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "the grant is for a different operation")
             .attempted(words(command, volume, target, server, run))
             .found(
                 "a grant for "
@@ -49,12 +49,12 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
                         grant.target(),
                         grant.server().orElse("any server"),
                         grant.run()))
-            .next("repeat the command: it signs a grant for exactly this"));
+            .next("run the command again to sign a grant for this exact operation"));
   }
 
   private static String words(
       String command, String volume, String target, String server, String run) {
-    return "%s of %s %s at %s by run %s".formatted(command, volume, target, server, run);
+    return "%s of %s %s on %s by run %s".formatted(command, volume, target, server, run);
   }
 
   @Override
@@ -62,12 +62,12 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
     PathPermission permission = authority.verifyPaths(signed);
     if (permission.covers(volume, node, path)) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "no operator has permitted this path")
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "no operator has approved this path")
             .attempted("use %s for %s".formatted(PathPermission.place(node, path), volume))
             .found(
                 "a permission for %s to use %s"
                     .formatted(permission.volume(), String.join(", ", permission.paths())))
-            .next("use the backstay command, which signs one"));
+            .next("use the backstay command, which signs the authorisation"));
   }
 
   @Override
@@ -75,7 +75,7 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
     SharedRetention shared = authority.verifyRetention(signed);
     if (shared.covers(volume)) return shared.policy();
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "the policy is for other volumes")
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "the policy applies to other volumes")
             .attempted("remove old points of " + volume)
             .found("a policy for " + shared.volumes()));
   }

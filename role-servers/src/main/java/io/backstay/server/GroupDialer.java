@@ -2,11 +2,13 @@ package io.backstay.server;
 
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.net.DisconnectReason;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.function.Predicate;
 
 /** Connects to servers of the group over any network, and checks that the right server answers. */
@@ -20,7 +22,7 @@ public final class GroupDialer implements Dialer {
   }
 
   /**
-   * @throws UnreachableException also if one of the two sides refuses the other
+   * @throws UnreachableException if the connection fails, or if either side rejects the other
    */
   @Override
   public Channel dial(String server, String address)
@@ -35,13 +37,13 @@ public final class GroupDialer implements Dialer {
     }
   }
 
-  /** As {@link #dial}, but passes refusals on to the caller. */
+  /** Like {@link #dial}, but passes refusals on to the caller. */
   Channel open(String server, String address)
       throws RefusedException, UnreachableException, InterruptedException {
     return open(server, address, peer -> peer.name().equals(server));
   }
 
-  /** As {@link #open}, for the catalog, whose name may be unknown. */
+  /** Like {@link #open}, but connects to the catalog, whose name may be unknown. */
   Channel openCatalog(String address)
       throws RefusedException, UnreachableException, InterruptedException {
     return open("the catalog", address, peer -> peer.role() == Role.CATALOG);
@@ -71,7 +73,7 @@ public final class GroupDialer implements Dialer {
       return network.connect(address);
     } catch (IOException e) {
       throw new UnreachableException(
-          "%s cannot be reached: %s".formatted(server, e.getMessage()), e);
+          server, DisconnectReason.of(Objects.requireNonNullElse(e.getCause(), e)), e);
     }
   }
 }

@@ -8,9 +8,9 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * Pages for monitoring: {@code /metrics} (Prometheus), {@code /health} (200 while the process
- * lives) and {@code /ready} (200 when the server is ready, otherwise 503). They have no secrets and
- * accept no input. The default address is on loopback.
+ * Monitoring endpoints: {@code /metrics} (Prometheus), {@code /health} (200 while the process is
+ * running) and {@code /ready} (200 when the server is ready, otherwise 503). They expose no secrets
+ * and accept no input. Listens on loopback by default.
  */
 final class HealthEndpoint {
   private static final String TEXT = "text/plain; version=0.0.4; charset=utf-8";

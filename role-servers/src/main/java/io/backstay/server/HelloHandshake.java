@@ -19,8 +19,8 @@ import java.util.Optional;
 
 /**
  * The first messages on a connection: both sides send name, group, protocol versions and history
- * (rules K1, K7, J3). The connecting side begins. The other one answers with its own Hello, or
- * refuses with a reason and closes.
+ * (rules K1, K7, J3). The connecting side sends first. The accepting side answers with its own
+ * Hello, or sends a refusal and closes the connection.
  *
  * <pre>
  *   connecting side                     accepting side
@@ -38,7 +38,7 @@ public final class HelloHandshake {
 
   /** What this side knows from the catalog. */
   public interface KnownGroup {
-    /** The history of the group in which this side is. */
+    /** The group history that this side belongs to. */
     Optional<String> history();
 
     /** Whether the other end of the channel belongs to the group (rule N4). */
@@ -46,14 +46,14 @@ public final class HelloHandshake {
       return true;
     }
 
-    /** The protocol that the group uses. A server that does not speak it is refused (rule N12). */
+    /** The group's protocol version. Servers that do not support it are rejected (rule N12). */
     default int protocol() {
       return Protocol.VERSION_MIN;
     }
 
     /**
-     * Reads the catalog again. Called when the other side is in another history, or unknown: the
-     * catalog may have begun a new history, or may have a new server.
+     * Rereads the catalog. Called when the peer is unknown or its history differs from ours,
+     * because the catalog may have added a server or started a new history.
      */
     default void refresh() throws InterruptedException {}
   }
@@ -64,7 +64,7 @@ public final class HelloHandshake {
   }
 
   /**
-   * @param software for people: "backstay 0.1.0"
+   * @param software display name, such as "backstay 0.1.0"
    */
   public HelloHandshake(String group, String name, String software, KnownGroup known, Time time) {
     this(
@@ -74,7 +74,7 @@ public final class HelloHandshake {
         time);
   }
 
-  /** For tests: a release with other protocol versions. */
+  /** For tests: simulates a release that supports different protocol versions. */
   HelloHandshake(Hello own, KnownGroup known, Time time) {
     Names.require("group", own.group());
     Names.require("server", own.name());
@@ -83,7 +83,6 @@ public final class HelloHandshake {
     this.time = Objects.requireNonNull(time, "time");
   }
 
-  /** The current Hello of this side. */
   private Hello own() {
     return new Hello(
         own.group(),
@@ -98,17 +97,15 @@ public final class HelloHandshake {
    * The result of the handshake.
    *
    * @param version the highest version that both sides support
-   * @param software of the other side
-   * @param otherHistory the history of the other side, if it differs from that of this side
+   * @param software the peer's software
+   * @param otherHistory the peer's history, if it differs from this side's
    */
   public record Agreement(int version, String software, Optional<String> otherHistory) {}
 
   /**
-   * Says Hello on a connection that this side opened. The channel is left open, also when this
-   * throws.
+   * Sends Hello on an outgoing connection. Leaves the channel open, even on an exception.
    *
-   * @throws RefusedException if one of the two sides refuses: wrong-group, unsupported,
-   *     not-authorised
+   * @throws RefusedException if either side refuses: wrong-group, unsupported, not-authorised
    */
   public Agreement greet(Channel channel)
       throws RefusedException, IOException, InterruptedException {
@@ -125,10 +122,10 @@ public final class HelloHandshake {
   }
 
   /**
-   * Answers the Hello on a connection that the other side opened. The channel is left open, also
-   * when this throws; a refusal is sent to the other side before it is thrown.
+   * Answers the Hello on an incoming connection. Leaves the channel open, even on an exception. A
+   * refusal is sent to the peer before it is thrown.
    *
-   * @throws RefusedException as {@link #greet}
+   * @throws RefusedException as for {@link #greet}
    */
   public Agreement answer(Channel channel)
       throws RefusedException, IOException, InterruptedException {
@@ -152,23 +149,23 @@ public final class HelloHandshake {
     if (!theirs.group().equals(own.group()) || !theirs.group().equals(channel.peer().group())) {
       throw refused(
           RefusalCode.WRONG_GROUP,
-          "%s belongs to group %s, %s to group %s"
+          "%s belongs to group %s, but %s belongs to group %s"
               .formatted(theirs.name(), theirs.group(), own.name(), own.group()),
-          "connect to a server of the same group");
+          "connect to a server in the same group");
     }
     if (!theirs.name().equals(channel.peer().name())) {
       throw refused(
           RefusalCode.NOT_AUTHORISED,
-          "its name is %s, but its certificate belongs to %s"
+          "the peer identifies itself as %s, but its certificate belongs to %s"
               .formatted(theirs.name(), channel.peer().name()),
-          "give the server a certificate with its own name");
+          "install a certificate that matches the server's name");
     }
     Hello mine = own();
     int version = Math.min(mine.versionMax(), theirs.versionMax());
     if (version < Math.max(mine.versionMin(), theirs.versionMin())) {
       throw refused(
           RefusalCode.UNSUPPORTED,
-          "%s (%s) speaks protocol %d to %d, %s (%s) speaks %d to %d"
+          "%s (%s) supports protocol versions %d to %d, but %s (%s) supports %d to %d"
               .formatted(
                   theirs.name(),
                   theirs.software(),
@@ -178,13 +175,13 @@ public final class HelloHandshake {
                   mine.software(),
                   mine.versionMin(),
                   mine.versionMax()),
-          "upgrade in the order catalog, archives, proxies, storages, workers, command line");
+          "upgrade in this order: catalog, archives, proxies, storage servers, workers,"
+              + " command-line client");
     }
     return new Agreement(
         version, theirs.software(), isOther(theirs) ? theirs.history() : Optional.empty());
   }
 
-  /** Whether the other end still belongs to the group. */
   boolean isMember(Channel other) {
     return known.hasMember(other);
   }
@@ -198,7 +195,8 @@ public final class HelloHandshake {
             .attempted("say Hello")
             .found("the catalog has no server with this name and this key")
             .next(
-                "if its host should belong to the group, on the first host: backstay host invite HOST"));
+                "to add that server's host to the group, run this on the first host: backstay"
+                    + " host invite HOST"));
   }
 
   private boolean isOther(Hello theirs) {
@@ -210,14 +208,14 @@ public final class HelloHandshake {
     String message =
         code == RefusalCode.UNSUPPORTED
             ? "the two releases have no common protocol version"
-            : "the two servers do not belong to the same group, or a certificate is wrong";
+            : "the two servers belong to different groups, or one has the wrong certificate";
     return new RefusedException(
         Refusal.of(code, message).attempted("say Hello").found(found).next(next));
   }
 
   private static IOException unexpected(Channel channel, Message first) {
     return new IOException(
-        "%s began with a %s, expected a Hello"
+        "the first message from %s was a %s; expected a Hello"
             .formatted(channel.peer().name(), first.getClass().getSimpleName()));
   }
 
@@ -229,7 +227,8 @@ public final class HelloHandshake {
       return frame.message();
     } catch (ChannelClosedException e) {
       if (!deadline.passed()) throw e;
-      throw new ChannelClosedException("no Hello within " + LIMIT.toSeconds() + " s", e);
+      throw new ChannelClosedException(
+          "no Hello message received within " + LIMIT.toSeconds() + " s", e);
     }
   }
 }

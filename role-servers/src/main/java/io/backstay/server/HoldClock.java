@@ -5,21 +5,21 @@ import java.time.Duration;
 import java.time.Instant;
 
 /**
- * Decides when holds and locks end. It starts with the wall clock and continues with the monotonic
- * clock, also in the next process, until the machine restarts. So a change of the machine's clock
- * does not end a hold early or make it longer.
+ * The clock that determines when holds and locks expire. It is initialised from the wall clock and
+ * then advances with the monotonic clock until the host reboots, even across process restarts.
+ * Changing the system clock therefore neither shortens nor extends a hold.
  *
- * <p>The clock may have been changed during a restart of the machine. So no hold ends shortly after
- * a start. This gives each run that still needs its hold the time to renew it.
+ * <p>In case the system clock was changed during a reboot, expiry is suspended briefly after
+ * startup. This gives runs time to renew the holds they still need.
  */
 public final class HoldClock {
-  /** Longer than a run waits before it renews its hold. */
+  /** Longer than the interval at which a run renews its hold. */
   static final Duration GRACE = Duration.ofMinutes(15);
 
   private final Time time;
   private final long begunNanos;
 
-  /** The time of this clock when the monotonic clock was 0. */
+  /** This clock's reading at the moment when the monotonic clock read 0. */
   private volatile Instant zero;
 
   HoldClock(Time time) {
@@ -32,15 +32,15 @@ public final class HoldClock {
     return Duration.ofNanos(time.nanos() - begunNanos);
   }
 
-  /** To be stored for the next process, until the machine restarts. */
+  /** The value to persist across process restarts. Valid until the host reboots. */
   public Instant zero() {
     return zero;
   }
 
   /**
-   * Continues the clock of an earlier process.
+   * Resumes the clock of an earlier process.
    *
-   * @param earlier its {@link #zero}, since the last start of the machine
+   * @param earlier that process's {@link #zero}, from the same boot of the host
    */
   public void continueFrom(Instant earlier) {
     zero = earlier;
@@ -50,7 +50,7 @@ public final class HoldClock {
     return zero.plusNanos(time.nanos());
   }
 
-  /** Whether a hold or lock with this expiry has ended. */
+  /** Whether a hold or lock with this expiry time has expired. */
   public boolean isOver(Instant expiry) {
     return !expiry.isAfter(now()) && runs().compareTo(GRACE) >= 0;
   }

@@ -27,19 +27,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives this process the records of the catalog: from the catalog server if it answers, otherwise
- * from the last durable copy (rule K1). The signature of each record is checked in both cases.
- * Thread-safe: one thread asks at a time, and the others use its answer.
+ * Provides the catalog's records to this process: from the catalog server if it is reachable,
+ * otherwise from the last durable copy (rule K1). Each record's signature is checked in both cases.
+ * Thread-safe: one thread queries at a time, and the others share its result.
  *
- * <p>A copy is only replaced by a state that continues it (rule J3). If the catalog has another
- * state, it may have been replaced by an older copy or started empty, or this server may come from
- * a rehearsal. So the copy stays in use until a person decides.
+ * <p>The copy is replaced only by a state that descends from it (rule J3). Any other state suggests
+ * that the catalog was rolled back or started empty, or that this server was part of a rehearsal.
+ * In that case, the copy stays in use until an operator decides.
  */
 final class KnownCatalog {
   private static final Logger LOG = LoggerFactory.getLogger(KnownCatalog.class);
   private static final Duration REPLY_LIMIT = Duration.ofSeconds(10);
 
-  /** An unchanged copy is written again only if it is older than this. */
+  /** An unchanged copy is rewritten only if it is older than this. */
   private static final Duration COPY_AGE_MAX = Duration.ofMinutes(1);
 
   private final String group;
@@ -55,21 +55,18 @@ final class KnownCatalog {
   private volatile Optional<String> name = Optional.empty();
   private Instant copied = Instant.MIN;
 
-  /** The records behind {@link #newest}, and their hash once it was needed. Guarded by the lock. */
+  /** The records behind {@link #newest}, and their lazily computed hash. Guarded by the lock. */
   private Optional<Reply.CatalogRecords> held = Optional.empty();
 
   private Optional<String> hashOfVolumes = Optional.empty();
 
-  /**
-   * The results of earlier checks. Signatures take most of the time, and few records change between
-   * two reads.
-   */
+  /** Caches signature checks, which dominate the read time. Few records change between reads. */
   private volatile Map<Signed, ProtectionRecord> checked = Map.of();
 
-  private volatile boolean away;
+  private volatile boolean unreachable;
   private volatile Supplier<Optional<CatalogCopy>> fallback = Optional::empty;
 
-  /** The catalog's state, if it does not continue the copy. */
+  /** The catalog's state, if that state does not descend from our copy. */
   private volatile Optional<CatalogMark> other = Optional.empty();
 
   KnownCatalog(
@@ -98,7 +95,7 @@ final class KnownCatalog {
       held = Optional.of(copy.get().records());
       copied = copy.get().confirmed();
     } catch (IOException e) {
-      LOG.warn("the copy of the catalog is not used: {}", e.getMessage());
+      LOG.warn("ignoring the local copy of the catalog: {}", e.getMessage());
     }
   }
 
@@ -106,30 +103,27 @@ final class KnownCatalog {
     return addresses.current();
   }
 
-  /** The catalog called from this host, so it may listen there. */
+  /** Records that the catalog connected from this host, so it may also be listening there. */
   void calledFrom(String host) {
     addresses.calledFrom(host);
   }
 
-  /** Name of the catalog server. Empty until it was reached once. */
+  /** Name of the catalog server. Empty until the first successful contact. */
   Optional<String> name() {
     return name;
   }
 
-  /** Whether the last {@link #read} returned the copy. */
-  boolean isAway() {
-    return away;
+  /** Whether the last {@link #read} had to fall back on the local copy. */
+  boolean isUnreachable() {
+    return unreachable;
   }
 
-  /**
-   * The state that this server has, and that of the catalog if it is another one. Does not ask the
-   * catalog.
-   */
+  /** The state of our copy, plus the catalog's state if it has diverged. No remote call. */
   Optional<CatalogFacts> facts() {
     return newest.map(view -> new CatalogFacts(view.mark(), other));
   }
 
-  /** As {@link RemoteServers#follow}: a person has decided that the catalog's state is right. */
+  /** See {@link RemoteServers#follow}: an operator has declared the catalog's state correct. */
   void follow(String history, RemoteServers.Leaving leave)
       throws RefusedException, IOException, InterruptedException {
     try (var _ = lock.holdInterruptibly()) {
@@ -137,9 +131,9 @@ final class KnownCatalog {
       if (!(reply instanceof Reply.CatalogRecords records)
           || !records.mark().history().id().equals(history))
         throw new RefusedException(
-            Refusal.of(RefusalCode.VERSION_CONFLICT, "the catalog is not in that history")
+            Refusal.of(RefusalCode.VERSION_CONFLICT, "the catalog is not following that history")
                 .attempted("follow history " + history)
-                .next("see 'backstay doctor', and decide again"));
+                .next("run 'backstay doctor' to check the current state, then retry if needed"));
       CatalogCopy copy = new CatalogCopy(time.now(), records);
       CatalogView view = verified(copy);
       leave.to(view);
@@ -162,7 +156,7 @@ final class KnownCatalog {
    * Reads the records from the catalog, or from the last durable copy if the catalog does not
    * answer.
    *
-   * @throws UnreachableException if there is neither
+   * @throws UnreachableException if the catalog is unreachable and there is no copy
    */
   CatalogView read() throws UnreachableException, InterruptedException {
     lock.lockInterruptibly();
@@ -171,8 +165,8 @@ final class KnownCatalog {
       Optional<Signed> proof = held.flatMap(Reply.CatalogRecords::proof);
       CatalogView view =
           taken(ask(new Command.ReadCatalog(known(), proof, hashOfVolumes), REPLY_LIMIT));
-      if (away) LOG.info("the catalog at {} is used again", address());
-      away = false;
+      if (unreachable) LOG.info("the catalog at {} is available again", address());
+      unreachable = false;
       return view;
     } catch (RefusedException e) {
       return lastKnown("%s: %s".formatted(e.refusal().message(), e.refusal().found()), e);
@@ -217,7 +211,7 @@ final class KnownCatalog {
       }
       case Reply.Refused refused -> throw new RefusedException(refused.refusal());
       case Reply other ->
-          throw new IOException("it answered with a " + other.getClass().getSimpleName());
+          throw new IOException("the catalog replied with a " + other.getClass().getSimpleName());
     };
   }
 
@@ -226,13 +220,15 @@ final class KnownCatalog {
     other = lacking.map(_ -> offered);
     if (lacking.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.OTHER_HISTORY, "it lacks changes that this server knows")
+        Refusal.of(
+                RefusalCode.OTHER_HISTORY,
+                "the catalog is missing changes that this server has already seen")
             .found("%s instead of %s".formatted(offered, lacking.get())));
   }
 
   private void requireGroup(Reply.CatalogRecords given) throws IOException {
     if (!given.group().equals(group))
-      throw new IOException("it is the catalog of group " + given.group() + ", ours is " + group);
+      throw new IOException("the catalog belongs to group " + given.group() + ", ours is " + group);
   }
 
   private CatalogView verified(CatalogCopy copy) throws IOException {
@@ -250,7 +246,7 @@ final class KnownCatalog {
         signed.put(record.volume(), protection);
       } catch (RefusedException e) {
         throw new IOException(
-            "one of its records cannot be trusted: %s: %s"
+            "a catalog record cannot be trusted: %s: %s"
                 .formatted(e.refusal().message(), e.refusal().found()),
             e);
       }
@@ -288,19 +284,19 @@ final class KnownCatalog {
       copy.store(directory);
       copied = copy.confirmed();
     } catch (IOException e) {
-      // The request can be answered without the copy. The next change tries again.
-      LOG.warn("the copy of the catalog in {} was not updated", directory.description(), e);
+      // The request can be answered without the copy. The write is retried on the next change.
+      LOG.warn("could not update the copy of the catalog in {}", directory.description(), e);
     }
   }
 
-  /** Sets where else to look for a copy when the catalog does not answer. */
+  /** Sets a fallback source of catalog copies, used when the catalog does not respond. */
   void fallBackOn(Supplier<Optional<CatalogCopy>> copies) {
     fallback = copies;
   }
 
   private void takeNewerCopy() {
     Optional<CatalogCopy> copy =
-        fallback.get().filter(its -> known().map(its.records().mark()::continues).orElse(true));
+        fallback.get().filter(value -> known().map(value.records().mark()::continues).orElse(true));
     if (copy.isEmpty()
         || newest
             .filter(own ->
@@ -311,25 +307,25 @@ final class KnownCatalog {
       keep(copy.get(), verified(copy.get()));
       hashOfVolumes = Optional.empty();
     } catch (IOException e) {
-      LOG.warn("another copy of the catalog is not used: {}", e.getMessage());
+      LOG.warn("ignoring another copy of the catalog: {}", e.getMessage());
     }
   }
 
   private CatalogView lastKnown(String reason, Exception cause) throws UnreachableException {
-    if (!away) takeNewerCopy();
+    if (!unreachable) takeNewerCopy();
     CatalogView last =
         newest.orElseThrow(() ->
             new UnreachableException(
-                "the catalog at %s was never reached from here: %s".formatted(address(), reason),
+                "this host has never reached the catalog at %s: %s".formatted(address(), reason),
                 cause));
-    if (!away) {
+    if (!unreachable) {
       LOG.warn(
-          "the catalog at {} cannot be used ({}); using its copy of {}",
+          "the catalog at {} cannot be used ({}); using the copy from {}",
           address(),
           reason,
           last.confirmed());
     }
-    away = true;
+    unreachable = true;
     return last.asCopy();
   }
 }

@@ -9,29 +9,29 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * The clock for holds and locks, stored for the next process of this server (rules T1 and X10).
+ * The clock for holds and locks, stored so that it survives a restart (rules T1 and X10).
  *
- * @param boot identifies the run of the machine
- * @param zero {@link HoldClock#zero} during that run
- * @param written time of the last write, by that clock
+ * @param boot identifies the boot of the host
+ * @param zero {@link HoldClock#zero} during that boot
+ * @param written the hold clock's time at the last write
  */
 public record KnownClock(String boot, Instant zero, Instant written) {
   private static final String NAME = "clock";
 
   /**
-   * Continues the clock, so that locks do not end early if the system clock was changed before a
-   * restart of the server.
+   * Resumes the stored clock, so that locks do not expire early if the system clock was changed
+   * before the server restarted.
    */
   public static void continueIn(Directory directory, String boot, HoldClock clock)
       throws IOException {
     var file = new MetadataFile<>(directory, NAME, KnownClock.class);
     Optional<KnownClock> known = load(file);
     Instant now = clock.now();
-    if (known.filter(its -> its.boot().equals(boot)).isPresent())
+    if (known.filter(knownClock -> knownClock.boot().equals(boot)).isPresent())
       clock.continueFrom(known.get().zero());
-    else if (known.filter(its -> now.isBefore(its.written())).isPresent())
-      // Some machines start with a clock of 1970. Do not store this time: the next process compares
-      // again.
+    else if (known.filter(knownClock -> now.isBefore(knownClock.written())).isPresent())
+      // Some hosts boot with the clock set to 1970. Do not store the corrected time: the comparison
+      // runs again after each restart.
       clock.continueFrom(clock.zero().plus(Duration.between(now, known.get().written())));
     else file.publish(new KnownClock(boot, clock.zero(), now));
   }
@@ -40,7 +40,7 @@ public record KnownClock(String boot, Instant zero, Instant written) {
     try {
       return file.load();
     } catch (DamagedMetadataException e) {
-      return Optional.empty(); // the clock begins anew, as after a restart of the machine
+      return Optional.empty(); // the clock starts over, as after a reboot
     }
   }
 }

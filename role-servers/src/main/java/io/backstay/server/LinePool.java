@@ -28,7 +28,7 @@ final class LinePool implements AutoCloseable {
     this.time = time;
   }
 
-  /** Opens a connection and says Hello. */
+  /** Opens a connection and exchanges Hello. */
   interface Opener {
     Channel open() throws RefusedException, UnreachableException, InterruptedException;
   }
@@ -36,7 +36,7 @@ final class LinePool implements AutoCloseable {
   /**
    * Sends a request over an idle connection to this server, or over a new one.
    *
-   * @param place identifies the server, also in messages: "a0 at 127.0.0.1:20111"
+   * @param place the server's identifier, also used in messages: "a0 at 127.0.0.1:20111"
    * @throws UnreachableException if there is no connection, or if it was lost before the reply
    */
   Reply ask(String place, Opener opener, Command command, Duration limit)
@@ -46,11 +46,11 @@ final class LinePool implements AutoCloseable {
     try {
       Reply reply = line.ask(command, limit);
       if (isLast(reply)) line.close();
-      else putBack(place, line);
+      else recycle(place, line);
       return reply;
     } catch (IOException e) {
       throw new UnreachableException(
-          "%s was lost before its reply to %s: %s"
+          "%s disconnected before replying to %s: %s"
               .formatted(place, command.getClass().getSimpleName(), e.getMessage()),
           e);
     }
@@ -77,7 +77,7 @@ final class LinePool implements AutoCloseable {
     }
   }
 
-  private void putBack(String place, RequestLine line) {
+  private void recycle(String place, RequestLine line) {
     try (var _ = lock.hold()) {
       ArrayDeque<RequestLine> lines = idle.computeIfAbsent(place, none -> new ArrayDeque<>());
       if (!closed && lines.size() < IDLE_MAX) {
@@ -96,7 +96,7 @@ final class LinePool implements AutoCloseable {
     closeIdle();
   }
 
-  /** Closes idle connections, so that the next requests say Hello again. */
+  /** Closes idle connections, so that later requests repeat the handshake. */
   void closeIdle() {
     ArrayDeque<RequestLine> left = new ArrayDeque<>();
     try (var _ = lock.hold()) {

@@ -13,15 +13,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What this server has heard from those on other hosts (rule N6). A copy of a virtual machine has
- * the keys of its original. But since the copy was made, the original has sent more signs of life.
- * So the one with fewer is the older copy.
+ * Tracks the heartbeats (signs of life) of servers on other hosts (rule N6). A cloned virtual
+ * machine has the same keys as the original, but the original has continued to send heartbeats
+ * since the clone was made. The server with the lower count is therefore the older copy.
  */
 final class LivingServers {
-  /** After this time without a sign, a server is regarded as stopped. */
+  /** A server is considered stopped after this long without a heartbeat. */
   static final Duration SILENCE_MAX = SignsOfLife.EVERY.multipliedBy(5).dividedBy(2);
 
-  /** For this time, 'doctor' shows a copy. */
+  /** How long 'doctor' keeps reporting a detected clone. */
   static final Duration SHOWN = Duration.ofDays(1);
 
   private record Newest(Command.SignOfLife sign, long nanos) {}
@@ -29,7 +29,7 @@ final class LivingServers {
   private final Time time;
   private final Map<String, Newest> newest = new HashMap<>();
 
-  /** When a server with fewer signs asked for the first time. */
+  /** When each server first sent a heartbeat with an outdated count. */
   private final Map<String, Long> doubts = new HashMap<>();
 
   private final Map<String, Reply.OlderCopy> copies = new TreeMap<>();
@@ -38,24 +38,25 @@ final class LivingServers {
     this.time = time;
   }
 
-  /** The sender believes a refusal only with the sign of the other one (rule U9). */
+  /** A refusal includes the other instance's heartbeat as proof for the sender (rule U9). */
   synchronized Reply answer(String server, Command.SignOfLife sign, String address) {
     try {
       hear(server, sign, address);
       return new Reply.Done();
     } catch (RefusedException e) {
-      return sign.seal() == null // Release 0.1.0 knows only this answer.
+      return sign.seal() == null // Release 0.1.0 understands only this reply.
           ? new Reply.Refused(e.refusal())
           : new Reply.OtherLives(e.refusal(), newest.get(server).sign());
     }
   }
 
   /**
-   * A server may also have an older disk because its machine was reset to a snapshot. Then nobody
-   * else has its identity, and it may work after some seconds: other rules know what its data lack.
+   * Checks a heartbeat. A low count may also mean that the sender's VM was rolled back to a
+   * snapshot. In that case no other instance exists, so the sender is allowed to start after a few
+   * seconds; other rules deal with the missing data.
    *
-   * @throws RefusedException {@code starting} as long as it is not known if the other one lives,
-   *     {@code already-running} if it does
+   * @throws RefusedException {@code starting} while it is unknown whether another instance is
+   *     running, {@code already-running} if one is
    */
   synchronized void hear(String server, Command.SignOfLife sign, String address)
       throws RefusedException {
@@ -71,18 +72,18 @@ final class LivingServers {
     Long doubted = doubts.putIfAbsent(server, now);
     if (doubted == null || known.nanos() <= doubted)
       throw new RefusedException(
-          RefusalCode.STARTING, "perhaps another machine has the same " + server);
+          RefusalCode.STARTING, "another host may also be running " + server);
     doubts.remove(server);
     copies.put(server, new Reply.OlderCopy(server, address, time.now()));
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.ALREADY_RUNNING,
-                "another machine has the same %s, with newer data".formatted(server))
+                "another host is also running %s, with newer data".formatted(server))
             .attempted("run " + server)
             .found(
-                "an older copy, which has lived %d s less"
+                "this copy is older, with %d s less running time"
                     .formatted((known.sign().count() - count) * SignsOfLife.EVERY.toSeconds()))
-            .next("see 'backstay doctor' on the first host of the group"));
+            .next("run 'backstay doctor' on the group's first host"));
   }
 
   synchronized List<Reply.OlderCopy> copies() {

@@ -10,12 +10,12 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Who belongs to the group (rule N4): the servers in the catalog, each with its key. A certificate
- * of the group's authority is not enough. So a removed host is locked out, and nobody needs a list
- * of revoked certificates.
+ * The members of the group (rule N4): the servers in the catalog, each with its key. A certificate
+ * from the group's CA does not by itself grant membership, so a removed host is locked out without
+ * a revocation list.
  *
- * @param servers in the newest known state of the catalog
- * @param operators accepts the keys of operators
+ * @param servers from the newest known state of the catalog
+ * @param operators tests whether a key belongs to an operator
  */
 record Members(List<ServerRecord> servers, Predicate<String> operators) {
   boolean has(Peer peer, X509Certificate shown) {
@@ -27,14 +27,14 @@ record Members(List<ServerRecord> servers, Predicate<String> operators) {
             .anyMatch(server -> server.key().map(key::equals).orElse(true));
   }
 
-  /** Keys of the workers: Temporal lets in no others. */
+  /** The workers' keys. Temporal accepts only these workers. */
   Stream<String> workers() {
     return servers.stream()
         .filter(server -> server.role() == Role.WORKER)
         .flatMap(server -> server.key().stream());
   }
 
-  /** The catalog gets its own record last, so a new group has no list until then. */
+  /** A new group's list is incomplete until the catalog adds its own record, which comes last. */
   boolean isComplete() {
     return servers.stream()
         .anyMatch(server -> server.role() == Role.CATALOG && server.key().isPresent());

@@ -12,28 +12,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The operators that a server accepts (rule N4). On other hosts than that of the group's authority,
- * it got their keys when its host joined, and later lists are signed by one of them. So nobody can
- * destroy its copies with the authority's key alone. On the host of the authority, all are accepted
- * that it has certified, except those that were removed.
+ * The operators that a server accepts (rule N4). Except on the CA's host, a server receives the
+ * operators' keys when its host joins the group. Later lists must be signed by one of those
+ * operators. The CA's key alone is therefore not enough to destroy that server's backups. On the
+ * CA's host, every operator that the CA has certified is accepted unless removed.
  */
 public final class OperatorKeys implements Predicate<String> {
   private static final Logger LOG = LoggerFactory.getLogger(OperatorKeys.class);
 
-  /** One key in each line, as {@link io.backstay.authority.PeerUri#key} describes it. */
+  /** One key per line, in the format of {@link io.backstay.authority.PeerUri#key}. */
   public static final String FILE = "operator-keys";
 
-  /** A line: the authority decides about keys that are not in the file. */
+  /** Wildcard line: keys that are not in the file are accepted if the CA certified them. */
   private static final String ANY = "*";
 
-  /** Begins the line with the key of a removed operator. */
+  /** Prefix that marks the key of a removed operator. */
   private static final String REMOVED = "!";
 
   private static final String VERSION = "version ";
 
   private final Directory directory;
 
-  /** The lines as they were read last. */
+  /** The lines from the last successful read. */
   private volatile List<String> known = List.of(ANY);
 
   /**
@@ -50,20 +50,20 @@ public final class OperatorKeys implements Predicate<String> {
     return !lines.contains(REMOVED + key) && (lines.contains(ANY) || lines.contains(key));
   }
 
-  /** The keys of removed operators, each with an exclamation mark. */
+  /** The keys of removed operators, each prefixed with an exclamation mark. */
   List<String> removed() {
     return lines().stream().filter(line -> line.startsWith(REMOVED)).toList();
   }
 
   /**
-   * If the disk fails or the file is gone, the last lines stay valid. Operators must be able to ask
-   * what is wrong, and removed ones must not come back.
+   * If the disk fails or the file is gone, the last lines read stay in effect: operators must still
+   * be able to diagnose the problem, and removed operators must stay locked out.
    */
   private List<String> lines() {
     try {
       read();
     } catch (IOException e) {
-      LOG.debug("the keys of the operators cannot be read: {}", e.getMessage());
+      LOG.debug("cannot read the operator keys: {}", e.getMessage());
     }
     return known;
   }
@@ -73,7 +73,7 @@ public final class OperatorKeys implements Predicate<String> {
       known = new String(directory.read(FILE), StandardCharsets.US_ASCII).lines().toList();
   }
 
-  /** Uses the list, unless it is older than the present one. */
+  /** Adopts the given list unless it is older than the current list. */
   void follow(OperatorList list) throws IOException {
     List<String> before = lines();
     boolean isOld =
@@ -86,7 +86,7 @@ public final class OperatorKeys implements Predicate<String> {
     write(next);
   }
 
-  /** The content of the file for a server on another host than that of the authority. */
+  /** The file content for a server that is not on the CA's host. */
   public static List<String> linesOf(OperatorList list) {
     List<String> lines = new ArrayList<>(List.of(VERSION + list.version()));
     lines.addAll(list.keys());

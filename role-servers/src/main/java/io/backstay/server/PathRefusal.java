@@ -11,15 +11,15 @@ import java.nio.file.NoSuchFileException;
 import java.util.Optional;
 
 /**
- * Turns an IO error about a path that a user named into a refusal. Another attempt would not help,
- * so the run ends at once with the reason (rule K4). For Backstay's own files, the same errors can
- * mean something else, such as a disk that is not mounted yet.
+ * Converts an I/O error on a user-supplied path into a refusal. A retry would not help, so the run
+ * fails at once with the reason (rule K4). On Backstay's own files, the same errors can mean
+ * something else, such as a disk that is not mounted yet.
  */
 public final class PathRefusal {
   private PathRefusal() {}
 
   /**
-   * Returns the same exception if the error may pass by itself.
+   * Throws a refusal if the error is permanent. Otherwise returns the exception unchanged.
    *
    * @throws RefusedException {@code not-found}, {@code in-use} or {@code unusable-path}
    */
@@ -33,26 +33,27 @@ public final class PathRefusal {
     return switch (e) {
       case NoSuchFileException missing ->
           Optional.of(
-              Refusal.of(RefusalCode.NOT_FOUND, "there is no such file or folder")
+              Refusal.of(RefusalCode.NOT_FOUND, "there is no such file or directory")
                   .found("nothing at " + missing.getFile())
-                  .next("create the folder, or give another path"));
+                  .next("create the directory, or specify another path"));
       case AccessDeniedException denied ->
           Optional.of(
-              Refusal.of(RefusalCode.UNUSABLE_PATH, "the server's user has no permission for it")
+              Refusal.of(RefusalCode.UNUSABLE_PATH, "the server's account cannot access that path")
                   .found("permission denied: " + denied.getFile())
                   .next(
-                      "let user %s use the file and enter its folders, or give another path"
+                      "grant user %s access to the file and its parent directories, or specify another path"
                           .formatted(System.getProperty("user.name"))));
       case InUseException used ->
           Optional.of(
-              Refusal.of(RefusalCode.IN_USE, "another program uses that file or device")
+              Refusal.of(RefusalCode.IN_USE, "another program is using that file or device")
                   .found(String.valueOf(used.getMessage()))
-                  .next("stop that program, unmount or detach the device, or give another path"));
+                  .next(
+                      "stop that program, unmount or detach the device, or specify another path"));
       case UnusablePathException unusable ->
           Optional.of(
               Refusal.of(RefusalCode.UNUSABLE_PATH, "that path or size cannot be used")
                   .found(unusable.getMessage())
-                  .next("give the path of a file or block device, and a size that fits there"));
+                  .next("specify the path of a file or block device, and a size that fits on it"));
       default -> Optional.empty();
     };
   }

@@ -4,13 +4,13 @@ import io.backstay.model.Names;
 import java.util.Objects;
 
 /**
- * The use of a path on this machine by a server.
+ * A server's use of a path on this host.
  *
  * @param volume the volume for which the path is used
  * @param path absolute
- * @param identity of the file or device when the use began, see {@link
- *     io.backstay.seam.Devices#deviceIdentity}: a file that was renamed is still in use. Empty if
- *     there was no file
+ * @param identity identity of the file or device when it was first used (see {@link
+ *     io.backstay.seam.Devices#deviceIdentity}), so that a renamed file still counts as in use;
+ *     empty if there was no file
  */
 public record PathUse(Kind kind, String volume, String path, String identity) {
   /** The rows and columns of the table in {@link #mayShare}. */
@@ -20,7 +20,7 @@ public record PathUse(Kind kind, String volume, String path, String identity) {
     DATA("the data device"),
     LOG("the log device"),
     TARGET("the target of a restore"),
-    /** Only read, and by one transfer. */
+    /** Read-only, used by a single transfer. */
     SEED("the seed of a replica");
 
     private final String words;
@@ -41,19 +41,19 @@ public record PathUse(Kind kind, String volume, String path, String identity) {
     this(kind, volume, path, "");
   }
 
-  /** Such as "the data device of volume vol0". */
+  /** A description such as "the data device of volume vol0". */
   String words() {
     return "%s of volume %s".formatted(kind.words, volume);
   }
 
-  /** Whether both are the same use of the same path, even if the file there has changed. */
+  /** Whether kind, volume and path are equal. The file itself may have been replaced. */
   boolean isSameAs(PathUse other) {
     return kind == other.kind && volume.equals(other.volume) && path.equals(other.path);
   }
 
   /**
-   * Whether both are the same use, or use the same file, which may have been renamed. Two restores
-   * to different paths are different uses.
+   * Whether kind and volume are equal, even if the path has changed. Restores to different paths
+   * count as different uses.
    */
   boolean isMovedOrSame(PathUse other) {
     boolean moves = kind != Kind.TARGET && kind == other.kind && volume.equals(other.volume);
@@ -61,8 +61,8 @@ public record PathUse(Kind kind, String volume, String path, String identity) {
   }
 
   /**
-   * Whether one group may use the same file in both ways. This is allowed in one case only: the
-   * source of a plain volume may be the target of a restore of the same volume.
+   * Whether one group may use the same file for both purposes. This is allowed in one case only:
+   * the source of a plain volume may be the target of a restore of the same volume.
    */
   boolean mayShare(PathUse other) {
     boolean inPlace =

@@ -21,30 +21,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records the users of files and block devices on this machine: each path has only one user (rule
- * K9). A second use is refused before any write, also if it has another name for the same file or
- * belongs to another group.
+ * Tracks the users of files and block devices on this host, so that each path has only one user
+ * (rule K9). A second use is refused before any write, even if that use refers to the file by
+ * another name or comes from another group.
  *
- * <p>Each server has a file of its own in a directory that all servers of the machine share. It
- * first writes its own intended use there, and only then reads the files of the others. If two
- * servers want the same path at the same moment, both may be refused, but never do both continue.
+ * <p>Each server has its own file in a directory shared by all servers on the host. A server writes
+ * its intended use to that file first, and only then reads the other servers' files. If two servers
+ * claim the same path at the same time, at most one succeeds, and both may be refused.
  */
 public final class PathUses {
   private static final Logger LOG = LoggerFactory.getLogger(PathUses.class);
 
-  /** File in the server's directory. While it exists, the server's uses count. */
+  /** Marker file in the server's directory. The server's uses are valid while it exists. */
   private static final String MARKER = "uses-paths";
 
   private static final String UNFINISHED = ".tmp";
 
-  /** Directory in that of root, for the servers of this machine that run as another user. */
+  /** Subdirectory of the root user's directory, for local servers that run as another user. */
   public static final String OTHER_USER = "backstay";
 
   /**
    * A server's entry in the shared directory.
    *
    * @param marker path of a file that is deleted together with the server
-   * @param files directories of Backstay, in which no target or source may be
+   * @param files Backstay's directories, which must not contain a target or source
    */
   private record Owner(
       String group, String server, String marker, List<String> files, List<PathUse> uses) {
@@ -66,9 +66,9 @@ public final class PathUses {
   private Owner self;
 
   /**
-   * @param machine shared by all servers of this machine
+   * @param machine shared by all servers on this host
    * @param own the server's directory
-   * @param files other directories of Backstay
+   * @param files Backstay's other directories
    */
   public PathUses(
       Directory machine, Devices devices, ServerConfig config, Directory own, List<String> files)
@@ -79,8 +79,7 @@ public final class PathUses {
     all.add(own.description());
     String marker = own.description() + "/" + MARKER;
     this.self = new Owner(config.group(), config.name(), marker, all, List.of());
-    // The name is the same for the next process of this server, but different for a copy of its
-    // directory.
+    // The name is stable across restarts of this server, but differs for a copy of its directory.
     this.fileName = "%s-%s".formatted(config.name(), Cbor.hash(marker).substring(0, 16));
     this.file = new TwinFile<>(machine, fileName, Owner.class);
     own.append(MARKER).close();
@@ -96,10 +95,10 @@ public final class PathUses {
   }
 
   /**
-   * For a command that writes to a path, without a server.
+   * Checks that a path is unused before a command writes to it directly, without a server.
    *
    * @param machine the directory that the servers share
-   * @throws RefusedException {@code in-use}, with the user of the path
+   * @throws RefusedException {@code in-use}, naming the user of the path
    */
   public static void requireUnused(String path, Directory machine, Devices devices)
       throws RefusedException, IOException {
@@ -112,7 +111,7 @@ public final class PathUses {
               .next("write to another file, such as one that 'backstay restore' created"));
   }
 
-  /** At the start of the server: replaces its former uses by those in its durable records. */
+  /** At startup, replaces the server's previous uses with those in its durable records. */
   public void begin(List<PathUse> uses) throws IOException {
     try (var _ = lock.hold()) {
       publish(self.with(uses));
@@ -120,9 +119,9 @@ public final class PathUses {
   }
 
   /**
-   * Records the use of the path, durably, until {@link #end}. The same use again changes nothing.
+   * Durably marks the path as in use until {@link #end} is called. Idempotent.
    *
-   * @throws RefusedException {@code in-use}, with the user of the path; then nothing was written
+   * @throws RefusedException {@code in-use}, naming the user of the path; nothing was written
    */
   public void take(PathUse wanted) throws RefusedException, IOException {
     try (var _ = lock.hold()) {
@@ -150,14 +149,13 @@ public final class PathUses {
     if (other.isPresent()) throw refused(wanted, other.get());
   }
 
-  /** Whether this server uses the path so already. */
   boolean has(PathUse use) {
     try (var _ = lock.hold()) {
       return self.uses().stream().anyMatch(use::isSameAs);
     }
   }
 
-  /** Ends the use. May be repeated. */
+  /** Releases the path. Idempotent. */
   public void end(PathUse use) throws IOException {
     try (var _ = lock.hold()) {
       List<PathUse> uses = new ArrayList<>(self.uses());
@@ -187,12 +185,12 @@ public final class PathUses {
             .found("it is " + other)
             .next(
                 wanted.kind() == PathUse.Kind.TARGET
-                    ? "restore to another path; 'backstay export %s' serves a point without copying it"
+                    ? "restore to another path, or use 'backstay export %s' to access a point without copying it"
                         .formatted(wanted.volume())
-                    : "give another file or device"));
+                    : "specify another file or device"));
   }
 
-  /** Another user of the same data, in words for people. */
+  /** Describes any conflicting user of the data at the wanted path. */
   public Optional<String> otherUser(PathUse wanted) throws IOException {
     DeviceStack stack = devices.stack(wanted.path());
     String identity = wanted.identity().isEmpty() ? identity(wanted.path()) : wanted.identity();
@@ -217,12 +215,12 @@ public final class PathUses {
   private boolean meets(PathUse wanted, DeviceStack stack, String identity, PathUse use) {
     boolean tellsFiles = !identity.isEmpty() && !identity.startsWith(Devices.INODE_ONLY);
     if (tellsFiles && identity.equals(use.identity())) return true;
-    Optional<DeviceStack> its = stackOf(use.path());
-    if (its.isEmpty()) return false;
-    // A disk may be read while one of its file systems contains files in use.
-    return stack.overlaps(its.get())
-        || wanted.kind() != PathUse.Kind.SOURCE && its.get().liesIn(stack)
-        || use.kind() != PathUse.Kind.SOURCE && stack.liesIn(its.get());
+    Optional<DeviceStack> deviceStack = stackOf(use.path());
+    if (deviceStack.isEmpty()) return false;
+    // Reading a whole disk is allowed even if files on that disk are in use.
+    return stack.overlaps(deviceStack.get())
+        || wanted.kind() != PathUse.Kind.SOURCE && deviceStack.get().liesIn(stack)
+        || use.kind() != PathUse.Kind.SOURCE && stack.liesIn(deviceStack.get());
   }
 
   private String words(PathUse use, Owner owner) {
@@ -238,8 +236,8 @@ public final class PathUses {
     String volume = at < 0 ? "" : path.substring(at + "/volumes/".length()).replaceAll("/.*", "");
     return volume.isEmpty()
         ? "one of Backstay's own files, in " + directory
-        // The directories of a server include those of other servers of its group.
-        : "a file of volume %s%s"
+        // A server's directories may contain the directories of other servers in its group.
+        : "a file that belongs to volume %s%s"
             .formatted(
                 volume,
                 owner.marker().equals(directory + "/" + MARKER)
@@ -247,7 +245,7 @@ public final class PathUses {
                     : "");
   }
 
-  /** Empty if this process has no access to the path, or if it does not exist. */
+  /** Empty if the path does not exist or this process cannot access it. */
   private Optional<DeviceStack> stackOf(String path) {
     try {
       return Optional.of(devices.stack(path));
@@ -265,7 +263,7 @@ public final class PathUses {
     }
   }
 
-  /** All servers of this machine whose directories exist, including this one. */
+  /** All servers on this host whose directories exist, including this one. */
   private List<Owner> owners() throws IOException {
     List<Owner> owners = new ArrayList<>(List.of(self));
     for (String name : machine.list()) {
@@ -290,21 +288,22 @@ public final class PathUses {
     try {
       return isOther ? read(directory, name) : Optional.empty();
     } catch (NoSuchFileException e) {
-      return Optional.empty(); // Another server has just removed it, because its owner is gone.
+      return Optional
+          .empty(); // Another server has just removed this file because its owner no longer exists.
     }
   }
 
-  /** Do not repair the damaged file here: only its owner writes it. */
+  /** Does not repair a damaged file, because only the file's owner may write to it. */
   private static Optional<Owner> read(Directory directory, String name) throws IOException {
     try {
       return new MetadataFile<>(directory, name, Owner.class).load();
     } catch (DamagedMetadataException e) {
-      LOG.warn("{}; its copy is used", e.getMessage());
+      LOG.warn("{}; using its copy", e.getMessage());
       return new MetadataFile<>(directory, name + TwinFile.COPY, Owner.class).load();
     }
   }
 
-  /** Whether the server's directory was deleted. Then it uses nothing any more. */
+  /** Whether the server's directory was deleted, which releases all its paths. */
   private boolean isGone(Owner owner) {
     try {
       return devices.examine(owner.marker()).kind() == DeviceFacts.Kind.ABSENT;

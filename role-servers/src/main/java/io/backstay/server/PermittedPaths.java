@@ -13,15 +13,16 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Which paths of this machine volumes may use: those that they have already, those that the
- * configuration allows, and those that an operator has signed (rule U2). The catalog's signature
- * does not permit a path, because workers may write records.
+ * Decides which paths on this host a volume may use: its existing paths, paths that the
+ * configuration allows, and paths that an operator has approved by signature (rule U2). The
+ * catalog's signature is not enough, because workers can write records.
  */
 public record PermittedPaths(RoleParts parts) {
   /**
-   * Before anything is written there, or read for a backup.
+   * Call before writing to the path or backing it up.
    *
-   * @throws RefusedException {@code path-not-approved}: the run waits until an operator approves it
+   * @throws RefusedException {@code path-not-approved}: the run waits until an operator approves
+   *     the path
    */
   public void require(PathUse use) throws RefusedException, IOException, InterruptedException {
     if (parts.uses().has(use) || isBelow(parts.config().volumeRoots(), use.path())) return;
@@ -29,7 +30,7 @@ public record PermittedPaths(RoleParts parts) {
   }
 
   /**
-   * The same, but only an operator's approval counts.
+   * Like {@link #require}, but accepts only an operator's approval.
    *
    * @throws RefusedException {@code path-not-approved}
    */
@@ -42,13 +43,11 @@ public record PermittedPaths(RoleParts parts) {
                 RefusalCode.PATH_NOT_APPROVED,
                 "no operator has approved %s as %s".formatted(use.path(), use.words()))
             .next(
-                "to approve its run: backstay run approve ID; 'backstay run list --open' shows it"));
+                "to approve the run: backstay run approve ID; 'backstay run list --open'"
+                    + " shows the ID"));
   }
 
-  /**
-   * Whether an operator has approved a path on this machine that fits, for whatever volume or
-   * cluster.
-   */
+  /** Whether an operator has approved a matching path on this host, for any volume or cluster. */
   public boolean isApproved(Predicate<String> fits) throws IOException, InterruptedException {
     for (Signed permission : parts.servers().catalog().paths()) {
       PathPermission named = Authority.unverifiedPaths(permission);
@@ -68,11 +67,11 @@ public record PermittedPaths(RoleParts parts) {
       parts.grants().checkPath(permission, volume, path);
       return true;
     } catch (RefusedException e) {
-      return false; // no operator has signed it
+      return false; // not signed by an operator
     }
   }
 
-  /** Not for a path that leaves the directory again by "..". */
+  /** False for a path that escapes the directory through "..". */
   public static boolean isBelow(List<String> roots, String path) {
     Path normal = Path.of(path).normalize();
     return normal.toString().equals(path)

@@ -2,10 +2,10 @@ package io.backstay.server;
 
 /** The phases of a server process. */
 public enum Phase {
-  /** Loads the durable state. Answers no requests yet. */
+  /** Loading the durable state; not answering requests yet. */
   STARTING,
   SERVING,
-  /** Stops the running operations in a steady state. Accepts no new connections. */
+  /** Bringing running operations to a steady state; not accepting new connections. */
   STOPPING,
   STOPPED
 }

@@ -7,7 +7,7 @@ import io.backstay.model.Signed;
 /** Checks that the catalog of this group has signed a protection record (rule M3). */
 public interface RecordCheck {
   /**
-   * @throws RefusedException {@code not-authorised} or {@code wrong-group}, with the difference
+   * @throws RefusedException {@code not-authorised} or {@code wrong-group}, describing the mismatch
    */
   ProtectionRecord check(Signed signed) throws RefusedException;
 }

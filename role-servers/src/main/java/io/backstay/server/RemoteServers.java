@@ -20,14 +20,13 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The servers of the group over any network, by the names and addresses that the catalog gives. If
- * a server cannot be reached, this fails at once (rule K4). The caller decides whether to try
- * again.
+ * Reaches the group's servers over any network, using the names and addresses in the catalog. A
+ * call to an unreachable server fails at once (rule K4); the caller decides whether to retry.
  */
 public final class RemoteServers implements Servers, AutoCloseable {
   /**
-   * For the reply of a running server: the slowest one hashes 512 MiB. A server that is gone is
-   * noticed earlier, by the network.
+   * Reply timeout, long enough for the slowest request, which hashes 512 MiB. The network layer
+   * detects a dead server sooner.
    */
   private static final Duration REPLY_LIMIT = Duration.ofMinutes(2);
 
@@ -37,8 +36,8 @@ public final class RemoteServers implements Servers, AutoCloseable {
 
   /**
    * @param catalogAddress host:port
-   * @param records checks the signatures of the catalog
-   * @param directory for the copy of the catalog
+   * @param records verifies the catalog's signatures
+   * @param directory holds the copy of the catalog
    * @throws IOException if the directory cannot be read
    */
   public RemoteServers(
@@ -72,50 +71,48 @@ public final class RemoteServers implements Servers, AutoCloseable {
     }
   }
 
-  /** Whether the catalog began a new history that this side did not know yet (rule J3). */
+  /** Whether the catalog has started a new history that this side did not know about (rule J3). */
   private boolean historyChanges() throws UnreachableException, InterruptedException {
     Optional<String> before = history();
     catalog.read();
     return !history().equals(before);
   }
 
-  /** The history of the group in the newest copy of the catalog. */
+  /** The group's history according to the newest copy of the catalog. */
   public Optional<String> history() {
     return catalog.newest().map(view -> view.mark().history().id());
   }
 
-  /** All servers in the newest copy of the catalog. */
   List<ServerRecord> knownServers() {
     return catalog.newest().map(CatalogView::servers).orElse(List.of());
   }
 
   /**
-   * Sets where to look for a newer copy when the catalog does not answer. A command's own copy is
-   * only as new as the last command, while servers refresh theirs all the time.
+   * Sets where to look for a newer copy when the catalog does not respond. The command line updates
+   * its copy only when a command runs, whereas servers refresh theirs continuously.
    */
   public void fallBackOn(Supplier<Optional<CatalogCopy>> copies) {
     catalog.fallBackOn(copies);
   }
 
-  /** Where the catalog was found last. */
+  /** The catalog's last known address. */
   public String catalogAddress() {
     return catalog.address();
   }
 
-  /** The catalog called from this host (rule N6). */
   void catalogCalledFrom(String host) {
     catalog.calledFrom(host);
   }
 
-  /** The known facts about the catalog, without a request to it. */
+  /** What is known locally about the catalog. Makes no remote call. */
   public Optional<CatalogFacts> facts() {
     return catalog.facts();
   }
 
   /**
-   * Follows the catalog, although its state does not continue the copy that is here.
+   * Adopts the catalog's state even though it does not descend from the local copy.
    *
-   * @param history the required history of the catalog
+   * @param history the history that the catalog must be in
    * @param leave called before the copy is replaced
    */
   public void follow(String history, Leaving leave)
@@ -123,12 +120,12 @@ public final class RemoteServers implements Servers, AutoCloseable {
     catalog.follow(history, leave);
   }
 
-  /** The necessary steps before a server changes to another history. */
+  /** The steps required before a server switches to another history. */
   public interface Leaving {
     void to(CatalogView view) throws RefusedException, IOException, InterruptedException;
   }
 
-  /** Asks a server at its known address, without the catalog. */
+  /** Sends a command to a server at its known address, without consulting the catalog. */
   Reply ask(ServerRecord server, Command command)
       throws RefusedException, UnreachableException, InterruptedException {
     return ask(server.name(), server.address(), command);
@@ -147,20 +144,20 @@ public final class RemoteServers implements Servers, AutoCloseable {
     CatalogView view = catalog.read();
     Optional<String> found = addressIn(view, server);
     if (found.isPresent()) return found.get();
-    if (catalog.isAway()) {
+    if (catalog.isUnreachable()) {
       throw new UnreachableException(
-          "the catalog at %s cannot be reached, and its copy of %s does not contain %s"
+          "the catalog at %s cannot be reached, and its copy from %s does not contain %s"
               .formatted(catalog.address(), view.confirmed(), server),
           null);
     }
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no server " + server)
-            .found("the catalog names " + view.servers().stream().map(ServerRecord::name).toList())
-            .next("backstay status lists the servers"));
+        Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no server named " + server)
+            .found("the catalog lists " + view.servers().stream().map(ServerRecord::name).toList())
+            .next("to list the servers: backstay status"));
   }
 
   private Optional<String> addressIn(CatalogView view, String server) {
-    // For the catalog, the address of our configuration counts, not the one in its own list.
+    // For the catalog, use the configured address, not the address in the catalog's server list.
     if (catalog.name().equals(Optional.of(server))) return Optional.of(catalog.address());
     return view.server(server)
         .map(record -> record.role() == Role.CATALOG ? catalog.address() : record.address());

@@ -15,15 +15,15 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A connection that carries one request at a time. Its own thread always listens, so a dead
- * connection is noticed before the next request uses it.
+ * A connection that carries one request at a time. A dedicated thread always reads from it, so a
+ * dead connection is detected before the next request uses it.
  */
 final class RequestLine implements AutoCloseable {
   private final Channel channel;
   private final Time time;
   private final Guard lock = new Guard();
 
-  /** Opened when a reply has arrived or the connection has ended. */
+  /** Opens when a reply arrives or the connection ends. */
   private final Gate changed;
 
   private Optional<Reply> reply = Optional.empty();
@@ -49,7 +49,7 @@ final class RequestLine implements AutoCloseable {
   /**
    * Sends a request and waits for the reply. After any exception, the connection is closed.
    *
-   * @throws IOException if the connection ended or the time limit passed before the reply
+   * @throws IOException if the connection closed or the request timed out
    */
   Reply ask(Command command, Duration limit) throws IOException, InterruptedException {
     boolean answered = false;
@@ -120,7 +120,7 @@ final class RequestLine implements AutoCloseable {
     }
   }
 
-  /** Returns false if no request waits for a reply. */
+  /** Returns false if no request is waiting for a reply. */
   private boolean arrived(Reply received) {
     try (var _ = lock.hold()) {
       if (!asked || reply.isPresent()) return false;

@@ -12,13 +12,13 @@ import java.io.IOException;
 import java.util.Objects;
 
 /**
- * The configuration and the interfaces to the outside world that a role gets when it starts. The
- * command line passes the real ones, the simulator its own.
+ * The configuration and external interfaces passed to a role at startup. The command line passes
+ * real implementations; the simulator passes simulated ones.
  *
- * @param release for people: "backstay 0.1.0"
- * @param directory for the durable files of the server
+ * @param release display name, such as "backstay 0.1.0"
+ * @param directory holds the server's durable files
  * @param servers the other servers of the group, by name
- * @param uses the users of paths on this machine
+ * @param uses the users of paths on this host
  * @param pool the buffers for all image transfers of this process
  */
 public record RoleParts(
@@ -79,21 +79,21 @@ public record RoleParts(
         new CrashGuard(directory, time));
   }
 
-  /** The same parts with another check of records. */
+  /** A copy with a different record check. */
   public RoleParts with(RecordCheck records) {
     return new RoleParts(
         config, release, directory, devices, time, dialer, servers, records, grants, uses, pool,
         holdClock, crashes);
   }
 
-  /** An additional pool, separate from that of the image transfers. */
+  /** Creates an additional buffer pool, separate from the pool for image transfers. */
   public BufferPool buffers(int buffers, int bufferBytes) {
     return new BufferPool(buffers, bufferBytes, devices::memory);
   }
 
   /**
-   * Opens a conversation with a server of the group. Its address comes from the newest copy of the
-   * catalog.
+   * Opens a conversation with a server of the group. The server's address comes from the newest
+   * copy of the catalog.
    *
    * @throws UnreachableException with the reason
    */
@@ -103,7 +103,7 @@ public record RoleParts(
             .catalog()
             .server(server)
             .orElseThrow(
-                () -> new UnreachableException("the catalog knows no server " + server, null));
+                () -> new UnreachableException("the catalog has no server named " + server, null));
     return dialer.dial(server, record.address());
   }
 }

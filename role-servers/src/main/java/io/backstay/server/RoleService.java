@@ -18,10 +18,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The interface that each role (catalog, storage, proxy, archive) implements: it answers requests.
- * Connections are handled by {@code Conversations}, which is the same for all roles. So a role
- * never sees a connection of another group, and the simulator can drive it over an in-memory
- * network.
+ * The request handler that each role (catalog, storage, proxy, archive) implements. Connections are
+ * handled by {@code Conversations}, which is the same for all roles. A role therefore never sees
+ * connections from another group, and the simulator can drive the role over an in-memory network.
  */
 public interface RoleService {
   /**
@@ -31,50 +30,52 @@ public interface RoleService {
   void start() throws IOException, InterruptedException;
 
   /**
-   * Answers one command. Many threads call this at the same time. A {@link RefusedException}
-   * becomes {@link Reply.Refused}; any other exception is logged and answered as a refusal of class
-   * retry, and the connection stays.
+   * Answers one command. Called concurrently by many threads. A {@link RefusedException} becomes
+   * {@link Reply.Refused}; any other exception is logged and returned as a retryable refusal, and
+   * the connection stays open.
    *
-   * @param peer its certificate must allow the command, otherwise the role refuses with {@code
-   *     not-authorised} (rule K5)
+   * @param peer the sender; if its certificate does not allow the command, the role refuses with
+   *     {@code not-authorised} (rule K5)
    */
   Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException;
 
   /**
    * Handles a connection whose next message is not a {@link Message.Request}, such as an image
-   * transfer. If this throws, the connection is closed. If it returns, requests may follow.
+   * transfer. If this throws, the connection is closed. Otherwise, the connection stays open for
+   * requests.
    */
   default void converse(Channel channel, Message opening)
       throws RefusedException, IOException, InterruptedException {
     throw new RefusedException(
         RefusalCode.UNSUPPORTED,
-        "this server does not take a " + opening.getClass().getSimpleName());
+        "this server does not accept a " + opening.getClass().getSimpleName());
   }
 
-  /** The state of the catalog. Other roles have only a copy and return nothing. */
+  /** The catalog's state. Empty for all roles except the catalog itself. */
   default Optional<CatalogMark> catalogMark() {
     return Optional.empty();
   }
 
-  /** The servers in the catalog. Other roles have only a copy and return nothing. */
+  /** The servers in the catalog. Empty for all roles except the catalog itself. */
   default Optional<List<ServerRecord>> catalogServers() {
     return Optional.empty();
   }
 
   /**
-   * Called before the server changes to another history of the group. The role puts aside, durably,
-   * all data of histories that are not part of the new one's past (rule J4).
+   * Called before the server switches to another history of the group. The role durably quarantines
+   * all data from histories that are not ancestors of the new one (rule J4).
    */
   default void leaveFor(CatalogView view)
       throws RefusedException, IOException, InterruptedException {
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "only an archive can put its data aside")
+        Refusal.of(RefusalCode.UNSUPPORTED, "only an archive can quarantine its data")
             .attempted("follow " + view.mark())
-            .next("move the directory of this server away, then: backstay up --replace SERVER"));
+            .next(
+                "move this server's directory elsewhere, then run: backstay up --replace SERVER"));
   }
 
-  /** Work that waits because the server crashed repeatedly (rule G6). */
+  /** Work that is delayed because the server crashed repeatedly (rule G6). */
   default List<Stability.Delayed> delayed() {
     return List.of();
   }
@@ -82,6 +83,6 @@ public interface RoleService {
   /** Registers the metrics of the role. Called once, before {@link #start}. */
   default void measure(MeterRegistry registry) {}
 
-  /** Stops the running operations in a steady state, with durable progress, and returns. */
+  /** Brings running operations to a steady state, saves their progress, and stops them. */
   void stop() throws InterruptedException;
 }

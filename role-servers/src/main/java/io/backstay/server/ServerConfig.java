@@ -19,17 +19,16 @@ import java.util.Optional;
  * @param listen host:port for other servers
  * @param metricsListen host:port for /metrics, /health and /ready; empty for none
  * @param catalog host:port of the catalog
- * @param directory for the durable files of the server
- * @param certificateFile PEM, chain of this server
+ * @param directory holds the server's durable files
+ * @param certificateFile PEM, this server's certificate chain
  * @param keyFile PEM, PKCS#8, mode 0600
  * @param caFile PEM of the group's CA
  * @param restoreRoots directories in which a restore may create new files without a grant (rule K5)
- * @param volumeRoots directories in which volumes may have data and logs without an operator's
+ * @param volumeRoots directories in which volumes may keep data and logs without an operator's
  *     permission (rule U2)
  * @param temporal only for a worker
- * @param nbdListen only for a storage or archive: host:port at which it serves its volumes or
- *     exports over NBD to clients with a certificate, in addition to their Unix sockets. Empty for
- *     none
+ * @param nbdListen storage servers and archives only: host:port for NBD clients with a certificate,
+ *     in addition to the Unix sockets; empty for none
  */
 public record ServerConfig(
     String group,
@@ -52,7 +51,7 @@ public record ServerConfig(
   /**
    * Reads the configuration from a file.
    *
-   * @throws IOException with the file, the line and the error
+   * @throws IOException naming the file, the line and the error
    */
   public static ServerConfig read(Path file) throws IOException {
     try {
@@ -61,7 +60,7 @@ public record ServerConfig(
       boolean isValue = e.getCause() instanceof IllegalArgumentException;
       String wrong = isValue ? e.getCause().getMessage() : e.getOriginalMessage();
       throw new IOException(
-          "the configuration %s cannot be used; line %d: %s"
+          "invalid configuration in %s, line %d: %s"
               .formatted(file, e.getLocation() == null ? 1 : e.getLocation().getLineNr(), wrong),
           e);
     }
@@ -70,8 +69,8 @@ public record ServerConfig(
   /**
    * The Temporal server for the workflows.
    *
-   * @param plain whether it is a foreign Temporal server, which is used without TLS
-   * @param cluster empty for a server of the group
+   * @param plain whether to connect to an external Temporal server without TLS
+   * @param cluster empty if the server belongs to the group
    */
   public record Temporal(
       String address,
@@ -85,11 +84,11 @@ public record ServerConfig(
   }
 
   /**
-   * A Temporal cluster whose certificates another authority issued.
+   * A Temporal cluster whose certificates come from another CA.
    *
-   * @param name host name in its certificate
-   * @param caFile PEM of that authority
-   * @param payloadKey secret with which values are encrypted there; empty for none
+   * @param name the host name in the cluster's certificate
+   * @param caFile PEM of that CA
+   * @param payloadKey secret that encrypts the values stored in the cluster; empty for none
    */
   public record Cluster(
       String name,
@@ -101,11 +100,12 @@ public record ServerConfig(
   }
 
   /**
-   * Limits for memory, and for the work that a crash can lose.
+   * Limits on memory use and on how much work a crash can lose.
    *
    * @param buffers number of 1 MiB buffers for all image transfers of this process
-   * @param durableEveryBytes a receiver makes its progress durable after this number of bytes
-   * @param durableEveryMillis or after this time, whichever comes first
+   * @param durableEveryBytes a receiver makes its progress durable at least once per this many
+   *     bytes
+   * @param durableEveryMillis a receiver also does so at least once per this many milliseconds
    * @param compressors number of threads that compress a diff at a proxy, with about 3 MiB each;
    *     null means one per processor, at most 4
    */
@@ -123,7 +123,7 @@ public record ServerConfig(
             "1 to %d compressors, not %d".formatted(COMPRESSORS_MAX, compressors));
       if (buffers < 4 || durableEveryBytes < 1 << 20 || durableEveryMillis < 1) {
         throw new IllegalArgumentException(
-            "transfers need at least 4 buffers, 1 MiB and 1 ms: %d, %d, %d"
+            "transfers need at least 4 buffers, 1 MiB and 1 ms; got %d, %d, %d"
                 .formatted(buffers, durableEveryBytes, durableEveryMillis));
       }
     }

@@ -16,7 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 
-/** The metrics of one process, including those that all servers have. */
+/** The metrics of one process, including those common to all servers. */
 final class ServerMetrics implements AutoCloseable {
   private static final Path STATUS = Path.of("/proc/self/status");
 
@@ -37,7 +37,7 @@ final class ServerMetrics implements AutoCloseable {
     new FileDescriptorMetrics().bindTo(registry);
     collections.bindTo(registry);
     Gauge.builder("process.resident.memory.bytes", ServerMetrics::residentBytes)
-        .description("memory of the process in RAM (resident set size)")
+        .description("resident set size of the process")
         .register(registry);
     Gauge.builder("backstay.certificate.days.left", certificateDaysLeft)
         .description("whole days until the TLS certificate expires")
@@ -60,7 +60,6 @@ final class ServerMetrics implements AutoCloseable {
     return registry;
   }
 
-  /** All metrics in the text format of Prometheus. */
   String text() {
     return registry.scrape();
   }

@@ -50,8 +50,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of a server process besides its role: network, certificates, metrics, access to the
- * catalog. The command line opens it, creates the role with its parts, and serves.
+ * Everything in a server process except the role: network, certificates, metrics, access to the
+ * catalog. The command line opens a ServerProcess, creates the role from its parts, and starts
+ * serving.
  *
  * <pre>
  *   try (ServerProcess process = ServerProcess.open(config, software, directory, time)) {
@@ -61,20 +62,20 @@ import org.slf4j.LoggerFactory;
  *   }
  * </pre>
  *
- * <p>It answers /health at once, and other requests when the role has started. It stops in the
- * reverse order: it accepts no new connections, stops the role in a steady state, and then closes
- * the connections and the network.
+ * <p>The process answers /health at once, and other requests once the role has started. It shuts
+ * down in reverse order: it stops accepting connections, stops the role in a steady state, and then
+ * closes the connections and the network.
  */
 public final class ServerProcess implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
   private static final Duration CATALOG_EVERY = Duration.ofSeconds(10);
 
-  /** The catalog knows its members without asking. */
+  /** The catalog's member list is local, so the catalog can check it often. */
   private static final Duration CATALOG_ITSELF_EVERY = Duration.ofSeconds(1);
 
   /**
-   * File in the catalog's directory for the Temporal server beside it: see
+   * A file in the catalog's directory, read by the Temporal server on the same host. See
    * deployment/temporal/roster.go (rule N4).
    */
   public static final String TEMPORAL_MEMBERS = "temporal-members";
@@ -82,7 +83,6 @@ public final class ServerProcess implements AutoCloseable {
   /** The newest recovery kit of the group, in the directory of a server (rule N5). */
   public static final String KIT_FILE = "recovery.kit";
 
-  /** So much delayed work is named in an answer. */
   private static final int DELAYED_MAX = 10;
 
   private final ServerConfig config;
@@ -107,7 +107,7 @@ public final class ServerProcess implements AutoCloseable {
   private volatile Optional<Conversations> conversations = Optional.empty();
   private volatile Optional<RoleService> service = Optional.empty();
 
-  /** Of the thread that follows the catalog. */
+  /** Used only by the thread that polls the catalog. */
   private String toldTemporal = "";
 
   private volatile GivenCommands commands = GivenCommands.NONE;
@@ -149,7 +149,7 @@ public final class ServerProcess implements AutoCloseable {
             servers::ask,
             time);
     Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersTaken)
-        .description("buffers with received data that are still in use")
+        .description("receive buffers that are still in use")
         .register(metrics.registry());
     this.health =
         config.metricsListen().isEmpty()
@@ -160,11 +160,12 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /**
-   * Reads the certificates and opens the endpoint for metrics; no other requests are answered yet.
+   * Reads the certificates and opens the metrics endpoint; no other requests are answered yet.
    *
-   * @param software for people: "backstay 0.1.0"
-   * @param directory of the server, for the copy of the catalog; other parts may use it, too
-   * @throws IOException with the name of the missing or wrong file or address
+   * @param software display name, such as "backstay 0.1.0"
+   * @param directory the server's directory, which holds the copy of the catalog; other parts may
+   *     use it too
+   * @throws IOException naming the missing or invalid file or address
    */
   public static ServerProcess open(
       ServerConfig config, String software, Directory directory, Time time) throws IOException {
@@ -172,7 +173,7 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /**
-   * As above, with a wrapped network, to simulate faults.
+   * Like the other {@code open}, but wraps the network to simulate faults.
    *
    * @param through wraps the real network for connections to other servers
    */
@@ -195,7 +196,7 @@ public final class ServerProcess implements AutoCloseable {
     }
   }
 
-  /** The credentials files of the server. */
+  /** The server's credentials files. */
   public static Credentials credentials(ServerConfig config) {
     return new Credentials(
         config.group(),
@@ -204,23 +205,23 @@ public final class ServerProcess implements AutoCloseable {
         Path.of(config.caFile()));
   }
 
-  /** From now on, this server shows the commands of its host to the others (rule N7). */
-  public void show(GivenCommands its) {
-    commands = its;
+  /** Lets other servers see the commands that were run on this host (rule N7). */
+  public void show(GivenCommands givenCommands) {
+    commands = givenCommands;
   }
 
-  /** From now on, this server reports the crashes of the processes on its host (rule G6). */
+  /** Makes this server report crashes of the processes on its host (rule G6). */
   public void showCrashes(Supplier<List<Crashes>> onHost) {
     crashes = onHost;
     Gauge.builder("backstay.server.crashes", this::countCrashes)
-        .description("crashes of this server since it last ran for a day or was stopped cleanly")
+        .description("crashes since this server last stopped cleanly or ran for a full day")
         .register(metrics.registry());
   }
 
   private int countCrashes() {
     return crashes.get().stream()
-        .filter(
-            its -> its.server().equals(config.name()) && its.cause() != Crashes.Cause.FAILED_START)
+        .filter(each ->
+            each.server().equals(config.name()) && each.cause() != Crashes.Cause.FAILED_START)
         .mapToInt(Crashes::count)
         .sum();
   }
@@ -243,12 +244,12 @@ public final class ServerProcess implements AutoCloseable {
     return metrics.registry();
   }
 
-  /** Accepts the keys of present operators, for all listeners of this server (rule N4). */
+  /** Tests whether a key belongs to a current operator. Used by all listeners (rule N4). */
   public Predicate<String> operators() {
     return operators;
   }
 
-  /** The address of /metrics, /health and /ready, with the real port. */
+  /** The address of /metrics, /health and /ready, with the actual port. */
   public Optional<String> metricsAddress() {
     return health.map(PageServer::address);
   }
@@ -256,16 +257,18 @@ public final class ServerProcess implements AutoCloseable {
   /**
    * Starts the role and then accepts connections for it.
    *
-   * @return the listening address host:port, with the real port
-   * @throws RefusedException if this is an older copy of a server that lives on another machine
+   * @return the listening address host:port, with the actual port
+   * @throws RefusedException if this server is an older clone and the original is running on
+   *     another host
    */
   public String serve(RoleService role) throws IOException, InterruptedException, RefusedException {
     service = Optional.of(role);
     role.measure(metrics.registry());
     Gauge.builder("backstay.work.delayed", () -> role.delayed().size())
-        .description("operations and exports that wait because the server crashed repeatedly")
+        .description(
+            "operations and exports that are delayed because the server crashed" + " repeatedly")
         .register(metrics.registry());
-    // The other hosts are in the catalog's own state.
+    // The catalog needs its own state to find the other hosts, so start it first.
     if (config.role() == Role.CATALOG) role.start();
     showLife();
     if (config.role() != Role.CATALOG) role.start();
@@ -278,7 +281,7 @@ public final class ServerProcess implements AutoCloseable {
     time.fork("follow the catalog", () -> followCatalog(taking));
     time.fork("signs of life", this::live);
     LOG.info(
-        "{} {} of group {} serves at {}",
+        "{} {} of group {} is listening on {}",
         config.role().word(),
         config.name(),
         config.group(),
@@ -287,9 +290,9 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /**
-   * Keeps the copy of the catalog up to date. So the group knows the newest state of the catalog,
-   * and notices if the catalog was replaced by an older copy (rule K11). Servers that were removed
-   * from the catalog are disconnected (rule N4).
+   * Keeps the copy of the catalog up to date, so that the group knows the catalog's newest state
+   * and detects a rollback to an older copy (rule K11). Disconnects servers that were removed from
+   * the catalog (rule N4).
    */
   private void followCatalog(Conversations taking) {
     Duration every = config.role() == Role.CATALOG ? CATALOG_ITSELF_EVERY : CATALOG_EVERY;
@@ -309,16 +312,17 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /**
-   * A copy would send other data under the same numbers, and delete what its original needs. A
-   * worker stores nothing, so two of them do no harm (rule N6).
+   * Sends a heartbeat, to detect whether this server is a clone (rule N6). A clone would send
+   * different data under the same numbers and delete data that the original needs. Workers store
+   * nothing, so a cloned worker is harmless.
    */
   private void showLife() throws IOException, InterruptedException, RefusedException {
     if (config.role() == Role.WORKER) return;
     try {
       signs.send();
     } catch (RefusedException e) {
-      // A catalog is refused again at its next start. The others might start while the original is
-      // down, so a person decides.
+      // A cloned catalog needs no marker: it will be refused again on its next start. Other clones
+      // need the marker because they might start while the original is down.
       if (config.role() != Role.CATALOG)
         directory.publish(SignsOfLife.COPY, e.refusal().found().getBytes(StandardCharsets.UTF_8));
       throw e;
@@ -333,7 +337,7 @@ public final class ServerProcess implements AutoCloseable {
         try {
           showLife();
         } catch (IOException e) {
-          LOG.warn("no sign of life: {}", e.getMessage());
+          LOG.warn("could not send a heartbeat: {}", e.getMessage());
         }
       }
     } catch (RefusedException e) {
@@ -345,7 +349,10 @@ public final class ServerProcess implements AutoCloseable {
     }
   }
 
-  /** One server on each other host. The catalog tells all, so that they know where it is. */
+  /**
+   * The heartbeat recipients: one server on each other host. The catalog sends to all servers, so
+   * that they learn its address.
+   */
   private List<ServerRecord> witnesses() {
     if (config.role() == Role.CATALOG)
       return group().stream().filter(server -> !server.name().equals(config.name())).toList();
@@ -358,7 +365,6 @@ public final class ServerProcess implements AutoCloseable {
     return List.copyOf(byHost.values());
   }
 
-  /** All servers in the newest known state of the catalog. */
   private List<ServerRecord> group() {
     return service.flatMap(RoleService::catalogServers).orElseGet(servers::knownServers);
   }
@@ -375,11 +381,11 @@ public final class ServerProcess implements AutoCloseable {
       directory.publish(TEMPORAL_MEMBERS, next.getBytes(StandardCharsets.US_ASCII));
       toldTemporal = next;
     } catch (IOException e) {
-      LOG.warn("Temporal does not know the members of the group: {}", e.getMessage());
+      LOG.warn("could not update Temporal's list of group members: {}", e.getMessage());
     }
   }
 
-  /** For a process that accepts no connections, such as a worker. */
+  /** Reports readiness for a process that accepts no connections, such as a worker. */
   public void ready() {
     phase.compareAndSet(Phase.STARTING, Phase.SERVING);
   }
@@ -403,7 +409,6 @@ public final class ServerProcess implements AutoCloseable {
             Runtime.getRuntime().maxMemory()));
   }
 
-  /** The state of the catalog, if this process is the catalog. */
   private Optional<CatalogMark> catalogMark() {
     return service.flatMap(RoleService::catalogMark);
   }
@@ -417,7 +422,7 @@ public final class ServerProcess implements AutoCloseable {
     @Override
     public boolean hasMember(Channel other) {
       X509Certificate shown = other.certificate().orElseThrow();
-      // Commands on a host that joined use the certificate of a server there.
+      // On a joined host, commands use the certificate of one of that host's servers.
       if (PeerUri.key(shown).equals(PeerUri.key(network.certificate()))) return true;
       return new Members(group(), operators).has(other.peer(), shown);
     }
@@ -469,7 +474,7 @@ public final class ServerProcess implements AutoCloseable {
     @Override
     public void changeOperators(Signed list) throws RefusedException, IOException {
       operators.follow(authority.authority().verifyOperators(list));
-      LOG.info("the operators of the group have changed");
+      LOG.info("the group's list of operators has changed");
     }
 
     @Override
@@ -504,14 +509,15 @@ public final class ServerProcess implements AutoCloseable {
   /**
    * Returns when the process has stopped.
    *
-   * @throws RefusedException if it is an older copy of a server that lives on another machine
+   * @throws RefusedException if this server is an older clone and the original is running on
+   *     another host
    */
   public void awaitStop() throws InterruptedException, RefusedException {
     stopped.await();
     if (isCopy.isPresent()) throw isCopy.get();
   }
 
-  /** Stops the process. May be called again. */
+  /** Stops the process. Idempotent. */
   @Override
   public void close() {
     Phase before = phase.getAndUpdate(now -> now == Phase.STOPPED ? now : Phase.STOPPING);
@@ -532,10 +538,10 @@ public final class ServerProcess implements AutoCloseable {
     try {
       role.stop();
     } catch (InterruptedException e) {
-      LOG.warn("{} was interrupted while it stopped; durable data are safe", config.name());
+      LOG.warn("{} was interrupted while stopping; durable data is safe", config.name());
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
-      LOG.error("{} did not stop cleanly; durable data are safe", config.name(), e);
+      LOG.error("{} did not stop cleanly; durable data is safe", config.name(), e);
     }
   }
 }

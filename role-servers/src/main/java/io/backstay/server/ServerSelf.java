@@ -14,7 +14,7 @@ public interface ServerSelf {
   Reply.ServerFacts facts();
 
   /**
-   * Uses the next certificate for the same key (rule N5).
+   * Installs a renewed certificate for the same key (rule N5).
    *
    * @param certificate PEM
    */
@@ -24,46 +24,47 @@ public interface ServerSelf {
 
   /** Stores the newest recovery kit of the group (rule N5). */
   default void keepKit(byte[] kit) throws RefusedException, IOException {
-    throw new RefusedException(RefusalCode.UNSUPPORTED, "this server stores no recovery kit");
+    throw new RefusedException(
+        RefusalCode.UNSUPPORTED, "this server does not store a recovery kit");
   }
 
-  /** The server's copy of the catalog, as {@link CatalogCopy} stores it. */
+  /** The server's copy of the catalog, in {@link CatalogCopy} format. */
   default byte[] copyOfCatalog() throws RefusedException, IOException {
     throw new RefusedException(RefusalCode.UNSUPPORTED, "this server has no copy of the catalog");
   }
 
   /**
-   * Accepts other operators (rule N4).
+   * Replaces the list of accepted operators (rule N4).
    *
    * @param list an {@link io.backstay.model.OperatorList}
-   * @throws RefusedException if no present operator has signed it
+   * @throws RefusedException if no current operator has signed the list
    */
   default void changeOperators(Signed list) throws RefusedException, IOException {
-    throw new RefusedException(RefusalCode.UNSUPPORTED, "this server knows no operators");
+    throw new RefusedException(RefusalCode.UNSUPPORTED, "this server has no list of operators");
   }
 
-  /** The commands that people gave (rule N7). */
+  /** The commands that users ran (rule N7). */
   default GivenCommands givenCommands() {
     return GivenCommands.NONE;
   }
 
   /**
-   * Hears that a server on another host lives (rule N6).
+   * Handles a heartbeat from a server on another host (rule N6).
    *
-   * @param address of its machine
+   * @param address the address of that host
    */
   default Reply hear(Peer server, Command.SignOfLife sign, String address) {
     return new Reply.Done();
   }
 
   /**
-   * Changes to the catalog's history of the group (rule J4).
+   * Switches to the catalog's current group history (rule J4).
    *
-   * @param history the current history of the catalog
+   * @param history the catalog's current history
    */
   default void rejoin(String history) throws RefusedException, IOException, InterruptedException {
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "this server follows no catalog")
+        Refusal.of(RefusalCode.UNSUPPORTED, "this server does not track a catalog")
             .attempted("follow history " + history));
   }
 }

@@ -23,22 +23,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells other hosts every few seconds that this server lives. If its machine is a copy of another
- * one, which also lives, they refuse it (rule N6). {@link LivingServers} decides that.
+ * Sends a heartbeat (sign of life) to other hosts every few seconds. The recipients refuse the
+ * heartbeat if this host is a clone and the original is still running (rule N6); see {@link
+ * LivingServers}.
  *
- * <p>A refusal counts only with a sign that another process has sealed with the key of this server.
- * Otherwise, any server that somebody took over could stop all others (rule U9).
+ * <p>A refusal is valid only if it includes a heartbeat that another process sealed with this
+ * server's key. Otherwise, one compromised server could stop all the others (rule U9).
  */
 public final class SignsOfLife {
-  /** The number of the last sign. */
+  /** Stores the number of the last heartbeat. */
   public static final String FILE = "signs-of-life";
 
-  /** If this file exists, the server was stopped as an older copy. It contains the reason. */
+  /** Marker file that records the reason when a server is stopped for being an older copy. */
   public static final String COPY = "older-copy";
 
   static final Duration EVERY = Duration.ofSeconds(10);
 
-  /** A server starts without an answer, because the other hosts may be down. */
+  /** The server starts anyway after this timeout, because the other hosts may be down. */
   private static final Duration ANSWER_MAX = Duration.ofSeconds(2);
 
   private static final Duration AGAIN_AFTER = Duration.ofSeconds(1);
@@ -51,15 +52,14 @@ public final class SignsOfLife {
   private final Asking servers;
   private final Time time;
 
-  /** Sends a command to another server. */
   interface Asking {
     Reply ask(ServerRecord server, Command command)
         throws RefusedException, UnreachableException, InterruptedException;
   }
 
   /**
-   * @param key a secret of this server, which a copy has, too
-   * @param others servers that hear it
+   * @param key this server's secret; a clone would have the same secret
+   * @param others the heartbeat recipients
    */
   SignsOfLife(
       Directory directory,
@@ -76,9 +76,9 @@ public final class SignsOfLife {
   }
 
   /**
-   * Returns when nobody doubts any more that this is the only server with its identity.
+   * Sends a heartbeat, and returns once no recipient suspects that this server is a clone.
    *
-   * @throws RefusedException {@code already-running} if it is an older copy
+   * @throws RefusedException {@code already-running} if this server is an older copy
    */
   void send() throws IOException, InterruptedException, RefusedException {
     long count = count() + 1;
@@ -86,14 +86,15 @@ public final class SignsOfLife {
     while (isDoubted(sealed(count, process, key))) time.sleep(AGAIN_AFTER);
   }
 
-  /** The sign of a process with this key. */
+  /** Creates a heartbeat sealed with this key. */
   public static Command.SignOfLife sealed(long count, String process, String key) {
     return new Command.SignOfLife(
         count, process, Cbor.hash(Arrays.asList("sign of life", count, process, key)));
   }
 
   private long count() throws IOException {
-    // A server that begins without its files is newer than all copies of the former one.
+    // A server that has lost its files must still start with a higher count than any of its earlier
+    // copies.
     long first = time.now().getEpochSecond() / EVERY.toSeconds();
     if (!directory.has(FILE)) return first;
     try {
@@ -112,7 +113,7 @@ public final class SignsOfLife {
     AtomicInteger open = new AtomicInteger(asked.size());
     for (ServerRecord other : asked)
       time.fork(
-          "sign of life to " + other.name(),
+          "heartbeat to " + other.name(),
           () -> {
             tell(other, sign, refusals);
             if (open.decrementAndGet() == 0) answered.open();
@@ -132,13 +133,13 @@ public final class SignsOfLife {
         && proof.equals(sealed(proof.count(), proof.process(), key));
   }
 
-  /** Other refusals say nothing about this server, for example those of an earlier release. */
+  /** Ignores unrelated refusals, such as those from an earlier release. */
   private void tell(ServerRecord other, Command.SignOfLife sign, Queue<RefusedException> refusals) {
     try {
       if (servers.ask(other, sign) instanceof Reply.OtherLives lives
           && isAhead(lives.proof(), sign)) refusals.add(new RefusedException(lives.refusal()));
     } catch (RefusedException | UnreachableException e) {
-      LOG.debug("no answer of {}: {}", other.name(), e.getMessage());
+      LOG.debug("no response from {}: {}", other.name(), e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -1,5 +1,2 @@
-/**
- * The common parts of all roles: configuration, connections to and from other servers, and access
- * to the catalog.
- */
+/** Common to all roles: configuration, connections between servers, and access to the catalog. */
 package io.backstay.server;

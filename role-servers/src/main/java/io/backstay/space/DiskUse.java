@@ -15,11 +15,11 @@ import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Measures how full the disk of a server is, and how fast it fills, whenever this is requested. */
+/** Measures, on demand, how full a server's disk is and how fast it is filling. */
 public final class DiskUse {
   private static final Logger LOG = LoggerFactory.getLogger(DiskUse.class);
 
-  /** Long, because a full backup fills the disk quickly, followed by hours without changes. */
+  /** A long window, because a disk fills in bursts: a full backup, then hours without changes. */
   private static final Duration RATE_OVER = Duration.ofHours(6);
 
   private final Directory directory;
@@ -34,30 +34,31 @@ public final class DiskUse {
   }
 
   /**
-   * Begins to measure.
+   * Starts measuring.
    *
-   * @param directory of the server, on the measured disk
+   * @param directory the server's directory, on the disk to measure
    */
   public static DiskUse of(Directory directory, Time time, MeterRegistry registry) {
     DiskUse disk = new DiskUse(directory, time);
     disk.facts();
     Gauge.builder("backstay.disk.free", disk, use -> use.meter(DiskFacts::freeBytes))
-        .description("free space on the disk with the server's data")
+        .description("free space on the server's data disk")
         .baseUnit("bytes")
         .register(registry);
     Gauge.builder("backstay.disk.size", disk, use -> use.meter(DiskFacts::totalBytes))
-        .description("size of the disk with the server's data")
+        .description("size of the server's data disk")
         .baseUnit("bytes")
         .register(registry);
     Gauge.builder("backstay.disk.inodes.free", disk, use -> use.inodes(Inodes::free))
-        .description("free inodes on the disk with the server's data")
+        .description("free inodes on the server's data disk")
         .register(registry);
     Gauge.builder("backstay.disk.inodes", disk, use -> use.inodes(Inodes::total))
-        .description("number of inodes of the disk with the server's data")
+        .description("total inodes on the server's data disk")
         .register(registry);
     Gauge.builder("backstay.disk.time.to.full", disk, DiskUse::secondsToFull)
         .description(
-            "time until the disk runs out of bytes or inodes at the current rate; infinite if it does not fill")
+            "time until the disk runs out of space or inodes at the current rate; infinite if"
+                + " it is not filling up")
         .baseUnit("seconds")
         .register(registry);
     return disk;
@@ -69,33 +70,33 @@ public final class DiskUse {
   }
 
   private double inodes(ToLongFunction<Inodes> count) {
-    return meter(
-        facts -> facts.inodes().map(its -> (double) count.applyAsLong(its)).orElse(Double.NaN));
+    return meter(facts ->
+        facts.inodes().map(inodes -> (double) count.applyAsLong(inodes)).orElse(Double.NaN));
   }
 
   private double meter(ToDoubleFunction<DiskFacts> measure) {
     return facts().map(measure::applyAsDouble).orElse(Double.NaN);
   }
 
-  /** Empty if the disk does not answer. */
+  /** Empty if the disk does not respond. */
   public Optional<DiskFacts> facts() {
     sampling.lock();
     try {
       long free = directory.usableBytes();
       long total = directory.totalBytes();
       rate.sample(total - free, time.nanos());
-      long forBulk = Math.max(0, free - SpaceReserve.freeBytesMin(total));
+      long forBulk = Math.max(0, free - DiskFacts.freeBytesMin(total));
       Optional<Inodes> inodes = directory.inodes();
-      inodes.ifPresent(its -> inodeRate.sample(its.total() - its.free(), time.nanos()));
+      inodes.ifPresent(counts -> inodeRate.sample(counts.total() - counts.free(), time.nanos()));
       return Optional.of(
           new DiskFacts(
               free,
               total,
               rate.secondsToGrow(forBulk),
               inodes,
-              inodes.map(InodeReserve::usable).flatMap(inodeRate::secondsToGrow)));
+              inodes.map(Inodes::usable).flatMap(inodeRate::secondsToGrow)));
     } catch (IOException e) {
-      LOG.warn("{}: its free space is not known: {}", directory.description(), e.getMessage());
+      LOG.warn("{}: cannot determine the free space: {}", directory.description(), e.getMessage());
       return Optional.empty();
     } finally {
       sampling.unlock();

@@ -4,11 +4,10 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A growth rate, smoothed over some time. One thread takes the samples, and any thread may read the
- * rate.
+ * A growth rate, smoothed over time. One thread takes the samples; any thread may read the rate.
  *
- * <p>Each sample changes the rate towards the growth since the last sample. The longer that time,
- * the larger the change: growth during the whole smoothing time counts for two thirds.
+ * <p>The rate is a moving average in which each sample is weighted by the time since the previous
+ * sample. An interval equal to the smoothing time has a weight of two thirds.
  */
 public final class FillRate {
   private static final long CENTURY_SECONDS = Duration.ofDays(36_525).toSeconds();
@@ -25,7 +24,7 @@ public final class FillRate {
 
   /**
    * @param bytes current size, or total number of appended bytes
-   * @param nanos time of a monotonic clock
+   * @param nanos a monotonic timestamp
    */
   public void sample(long bytes, long nanos) {
     double seconds = (nanos - lastNanos) / 1e9;
@@ -40,7 +39,7 @@ public final class FillRate {
     lastNanos = nanos;
   }
 
-  /** Time until it has grown by this much. Empty if it does not grow, or would take a century. */
+  /** Seconds to grow by this much; empty if there is no growth or it would take a century. */
   Optional<Long> secondsToGrow(long by) {
     double rate = bytesPerSecond;
     return rate > 0 && by / rate < CENTURY_SECONDS

@@ -6,19 +6,19 @@ import java.util.Deque;
 import java.util.Optional;
 
 /**
- * Predicts when something will be full, from the last minutes (rule P16). Thread-safe.
+ * Predicts when a store will be full, based on the last few minutes (rule P16). Thread-safe.
  *
- * <p>The forecast is right as soon as a failure begins or ends. While nothing can leave, only the
- * arrivals count. If it does not fill any more, the minutes before do not count.
+ * <p>The forecast adapts as soon as an outage starts or ends. While nothing can be drained, only
+ * the inflow counts. Once the store stops filling, earlier growth is ignored.
  */
 public final class Forecast {
   /** Long enough that a burst of writes does not change the forecast much. */
   static final Duration OVER = Duration.ofMinutes(10);
 
-  /** If it did not fill during this time, the forecast is that it does not fill. */
+  /** If usage has not grown for this long, no growth is forecast. */
   static final Duration LATELY = Duration.ofMinutes(2);
 
-  /** Minimum time of observation for a forecast. */
+  /** Minimum observation time for a forecast. */
   static final Duration SEEN_MIN = Duration.ofSeconds(30);
 
   private static final Duration KEPT_EVERY = Duration.ofSeconds(15);
@@ -29,9 +29,9 @@ public final class Forecast {
   private final Deque<Sample> samples = new ArrayDeque<>();
 
   /**
-   * @param came total number of arrived bytes
-   * @param gone total number of bytes that have left
-   * @param nanos time of a monotonic clock
+   * @param came total bytes added
+   * @param gone total bytes removed
+   * @param nanos a monotonic timestamp
    */
   public synchronized void sample(long came, long gone, long nanos) {
     if (samples.size() > 1) {
@@ -43,15 +43,16 @@ public final class Forecast {
       samples.removeFirst();
   }
 
-  /** Rate of the arrivals. */
+  /** The inflow rate. */
   public long bytesPerSecond() {
     return growth(true, OVER, Duration.ofNanos(1));
   }
 
   /**
-   * Growth in bytes per second. Negative if it shrinks, 0 if the time of observation is too short.
+   * Growth in bytes per second. Negative if usage is shrinking, 0 if the observation time is too
+   * short.
    *
-   * @param isStuck whether nothing can leave at the moment
+   * @param isStuck whether nothing can be drained at the moment
    */
   public long growth(boolean isStuck) {
     long all = growth(isStuck, OVER, SEEN_MIN);
@@ -75,7 +76,7 @@ public final class Forecast {
 
   /**
    * @param growth bytes per second
-   * @return empty if it does not fill
+   * @return empty if usage is not growing
    */
   public static Optional<Long> secondsToFull(long freeBytes, long growth) {
     return growth <= 0 ? Optional.empty() : Optional.of(Math.max(0, freeBytes) / growth);

@@ -10,22 +10,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Does for inodes what {@link SpaceReserve} does for bytes. Empty files in {@link #DIRECTORY} hold
- * some inodes. If other programs use up all the rest, these files are deleted one by one, so that
- * metadata can still be written and points can still be deleted.
+ * Does for inodes what {@link SpaceReserve} does for bytes. Inodes are reserved as empty files in
+ * {@link #DIRECTORY}. If other programs use up all remaining inodes, these files are deleted one by
+ * one, so that metadata can still be written and points can still be deleted.
  */
 public final class InodeReserve {
   public static final String DIRECTORY = "reserved-inodes";
 
   private static final int FILES = 64;
 
-  /** Not reserved again, so that servers on one disk do not take each other's released inodes. */
+  /** Inodes left free, so that servers sharing a disk do not grab inodes that another released. */
   private static final int LEFT_FREE = 8;
-
-  /** Inodes that images and diffs leave free. On a small file system, they leave 2 percent. */
-  private static final long FREE_MAX = 10_000;
-
-  private static final int FREE_PART_OF_DISK = 50;
 
   private static final Logger LOG = LoggerFactory.getLogger(InodeReserve.class);
 
@@ -33,7 +28,7 @@ public final class InodeReserve {
   private final int wanted;
   private final Guard lock = new Guard();
 
-  /** The files are numbered from 0. */
+  /** Number of reserve files, which are numbered from 0. */
   private final AtomicInteger held = new AtomicInteger();
 
   private InodeReserve(Directory server, int wanted) {
@@ -41,7 +36,7 @@ public final class InodeReserve {
     this.wanted = wanted;
   }
 
-  /** Reserves as many inodes as possible, if the file system has a fixed number of them. */
+  /** Reserves as many inodes as possible, if the file system has a fixed inode count. */
   static InodeReserve open(Directory server) throws IOException {
     InodeReserve reserve = new InodeReserve(server, server.inodes().isPresent() ? FILES : 0);
     if (reserve.wanted > 0 && server.has(DIRECTORY))
@@ -50,12 +45,7 @@ public final class InodeReserve {
     return reserve;
   }
 
-  /** The free inodes that images and diffs may use; 0 if the disk counts as full. */
-  public static long usable(Inodes inodes) {
-    return Math.max(0, inodes.free() - Math.min(FREE_MAX, inodes.total() / FREE_PART_OF_DISK));
-  }
-
-  /** Creates a file or directory, with a reserved inode if there is no other. */
+  /** Creates a file or directory, using a reserved inode if no other inode is free. */
   <T> T create(SpaceReserve.Write<T> creation) throws IOException {
     while (true) {
       try {
@@ -70,20 +60,19 @@ public final class InodeReserve {
     try (var _ = lock.hold()) {
       if (held.get() == 0 || free() > 0) return false;
       if (held.get() == wanted)
-        LOG.warn("{}: the disk has no free inodes, reserved ones are used", server.description());
+        LOG.warn("{}: the disk has no free inodes; using reserved ones", server.description());
       server.child(DIRECTORY).delete(Integer.toString(held.decrementAndGet()));
       return true;
     }
   }
 
-  /** Reserves the released inodes again, as far as there are free ones. */
   void takeBack() {
     if (held.get() >= wanted) return;
     try (var _ = lock.hold()) {
       for (; held.get() < wanted && free() > LEFT_FREE; held.incrementAndGet())
         server.child(DIRECTORY).append(Integer.toString(held.get())).close();
     } catch (IOException e) {
-      LOG.debug("{}: no inodes are reserved: {}", server.description(), e.getMessage());
+      LOG.debug("{}: could not reserve inodes: {}", server.description(), e.getMessage());
     }
   }
 

@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * A file of a {@link ReservedDirectory}. On a full disk, half of the reserve is only for work that
- * frees space.
+ * A file in a {@link ReservedDirectory}. On a full disk, only work that frees space may use the
+ * reserve, and only up to half of it.
  */
 final class ReservedDevice implements BlockDevice {
   private final BlockDevice device;

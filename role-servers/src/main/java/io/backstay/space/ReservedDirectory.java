@@ -5,6 +5,7 @@ import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Inodes;
 import io.backstay.seam.NoSpaceException;
+import io.backstay.wire.DiskFacts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -15,13 +16,13 @@ import java.util.function.BooleanSupplier;
  * A server's directory, with a {@link SpaceReserve} and an {@link InodeReserve} for all files below
  * it (rule X11).
  *
- * <p>Metadata, which are names and small files, may use the whole reserve. Work that frees space in
- * the end (apply, merge, deletion of a point) and the indexes of readers may use half of it: see
- * {@link #relief}. All other images and diffs use none of it. They call {@link #requireRoom}
- * before, and stop earlier.
+ * <p>Metadata (names and small files) may use the whole reserve. Half of the reserve is available
+ * to readers' indexes and to work that ultimately frees space (apply, merge, deleting a point): see
+ * {@link #relief}. All other writes of images and diffs must stay out of the reserve; their writers
+ * call {@link #requireRoom} first and stop before they reach the reserve.
  */
 public final class ReservedDirectory implements Directory {
-  /** Appended files up to this size count as metadata. Longer ones are indexes. */
+  /** Append-only files up to this size count as metadata, larger ones as indexes. */
   private static final long SMALL_FILE_BYTES_MAX = 4L << 20;
 
   private final Directory directory;
@@ -29,7 +30,6 @@ public final class ReservedDirectory implements Directory {
   private final InodeReserve inodeReserve;
   private final Purpose purpose;
 
-  /** The purpose of a device. */
   enum Purpose {
     BULK,
     RELIEF
@@ -43,7 +43,7 @@ public final class ReservedDirectory implements Directory {
     this.purpose = purpose;
   }
 
-  /** The directory with its own reserve. */
+  /** Wraps the directory and gives it its own reserve. */
   public static ReservedDirectory over(Directory directory, long bytesMax) throws IOException {
     return new ReservedDirectory(
         directory,
@@ -169,18 +169,17 @@ public final class ReservedDirectory implements Directory {
       if (!reserve.deleteUnneeded()) throw new NoSpaceException(shortage.get());
   }
 
-  /** Says why there is no room for a file of this size. Empty if there is. */
   private Optional<String> shortage(long bytes) throws IOException {
-    long kept = SpaceReserve.freeBytesMin(directory.totalBytes());
+    long kept = DiskFacts.freeBytesMin(directory.totalBytes());
     long free = directory.usableBytes();
     if (free - bytes < kept)
       return Optional.of(
-          "the disk of %s has %d MiB free, but %d MiB are reserved for metadata, deletion and restore"
+          "the disk that holds %s has %d MiB free, but %d MiB is reserved for metadata, deletions and restores"
               .formatted(description(), free >> 20, kept >> 20));
     return inodes()
-        .filter(inodes -> InodeReserve.usable(inodes) == 0)
+        .filter(inodes -> inodes.usable() == 0)
         .map(inodes ->
-            "the disk of %s has only %d free inodes, which are reserved for metadata, deletion and restore"
+            "the disk that holds %s has only %d free inodes, which are reserved for metadata, deletions and restores"
                 .formatted(description(), inodes.free()));
   }
 
@@ -194,7 +193,7 @@ public final class ReservedDirectory implements Directory {
     return directory.toString();
   }
 
-  /** A file that grows. If a write does not fit, its incomplete data are removed. */
+  /** A file that grows. If a write does not fit, the partially written data is removed. */
   private final class Appended implements AppendFile {
     private final AppendFile file;
 

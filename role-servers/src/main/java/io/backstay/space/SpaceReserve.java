@@ -10,31 +10,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reserved space on a disk: the file {@link #FILE}, with allocated blocks, so that it is available
- * even if other programs fill the disk. If the disk is full and a small write needs space, the file
- * is made shorter in steps. It becomes longer again when there is room. Its content has no meaning,
- * and it may be deleted.
+ * Reserved disk space: the file {@link #FILE}, whose blocks are allocated so that the space is
+ * available even if other programs fill the disk. When the disk is full and a small write needs
+ * space, the file shrinks in steps. It grows again when space is available. The file's content is
+ * meaningless, and deleting it is safe.
  *
- * <p>The reserved space is the length of the file, so there is no other state.
+ * <p>The file's length is the reserved amount; there is no other state.
  */
 public final class SpaceReserve {
   public static final String FILE = "reserved-space";
 
-  /** Reserve on a disk of at least 2 GiB. Smaller disks have a smaller one. */
+  /** The reserve size on a disk of at least 2 GiB. Smaller disks get a smaller reserve. */
   public static final long BYTES_MAX = 32L << 20;
 
   private static final int PART_OF_DISK = 64;
   private static final int PIECES = 32;
   private static final int PIECES_LEFT = 4;
   private static final int BLOCK_BYTES = 4096;
-
-  /**
-   * Space that images and diffs leave free on a disk of at least 50 GiB. On smaller disks, it is
-   * less.
-   */
-  private static final long FREE_BYTES_MAX = 1L << 30;
-
-  private static final int FREE_PART_OF_DISK = 50;
 
   private static final Logger LOG = LoggerFactory.getLogger(SpaceReserve.class);
 
@@ -52,9 +44,9 @@ public final class SpaceReserve {
   }
 
   /**
-   * Reserves as much as possible. It is no error if there is too little room.
+   * Reserves as much as possible. Insufficient space is not an error.
    *
-   * @param directory of the server, on the disk with the reserve
+   * @param directory the server's directory, on the disk that holds the reserve
    * @param bytesMax {@link #BYTES_MAX}, less in simulations
    */
   public static SpaceReserve open(Directory directory, long bytesMax) throws IOException {
@@ -62,11 +54,6 @@ public final class SpaceReserve {
     SpaceReserve reserve = new SpaceReserve(directory, Math.min(bytesMax, part));
     reserve.begin();
     return reserve;
-  }
-
-  /** Space that images and diffs leave free on the disk, in addition to the reserve. */
-  public static long freeBytesMin(long totalBytes) {
-    return Math.min(FREE_BYTES_MAX, totalBytes / FREE_PART_OF_DISK);
   }
 
   private void begin() {
@@ -87,7 +74,7 @@ public final class SpaceReserve {
   }
 
   /**
-   * @param delete deletes data that nobody needs; returns false if there are none
+   * @param delete deletes unneeded data; returns false if there is none
    */
   void whenFull(BooleanSupplier delete) {
     unneeded = delete;
@@ -102,19 +89,17 @@ public final class SpaceReserve {
     return heldBytes;
   }
 
-  /** A write that may find the disk full. Then it must have no effect, because it is repeated. */
+  /** A write that may fail on a full disk. It is retried, so a failure must have no effect. */
   interface Write<T> {
     T run() throws IOException;
   }
 
-  /**
-   * Runs the write. While there is no space for it, frees a part of the reserve and tries again.
-   */
+  /** Runs the write. While the disk is full, releases part of the reserve and retries. */
   <T> T write(Write<T> write) throws IOException {
     return write(0, write);
   }
 
-  /** As {@link #write(Write)}, for large files: they may use only half of the reserve. */
+  /** Like {@link #write(Write)}, but for large files, which may use only half the reserve. */
   <T> T writeLarge(Write<T> write) throws IOException {
     return write(wantedBytes / 2, write);
   }
@@ -129,13 +114,13 @@ public final class SpaceReserve {
     }
   }
 
-  /** Frees a part of the reserve. Returns false if it has reached the minimum. */
+  /** Releases part of the reserve. Returns false if the reserve is already at the minimum. */
   public boolean giveUpPiece(long leftBytesMin) {
     lock.lock();
     try {
       if (heldBytes <= leftBytesMin) return false;
       if (heldBytes == wantedBytes)
-        LOG.warn("{}: the disk is full, reserved space is used", directory.description());
+        LOG.warn("{}: the disk is full; using reserved space", directory.description());
       long left = Math.max(0, heldBytes - pieceBytes);
       try (AppendFile file = directory.append(FILE)) {
         file.truncate(Math.min(left, file.sizeBytes()));
@@ -153,8 +138,8 @@ public final class SpaceReserve {
   }
 
   /**
-   * Reserves the freed space again, as far as there is room. Some space stays free, so that not
-   * each small write has to use the reserve.
+   * Refills the reserve, as far as free space allows. Leaves some space free, so that small writes
+   * do not always need the reserve.
    */
   public void takeBack() {
     if (heldBytes >= wantedBytes) return;
@@ -170,7 +155,7 @@ public final class SpaceReserve {
       if (heldBytes >= wantedBytes)
         LOG.info("{}: {} bytes are reserved", directory.description(), heldBytes);
     } catch (IOException e) {
-      LOG.debug("{}: no space is reserved: {}", directory.description(), e.getMessage());
+      LOG.debug("{}: could not reserve space: {}", directory.description(), e.getMessage());
     } finally {
       lock.unlock();
     }

@@ -1,6 +1,6 @@
 /**
- * The space on a server's disk (rule X11): a reserve, so that metadata can be written and points
- * can be deleted and restored on a full disk; a limit for images and diffs; and a forecast of when
- * the disk will be full.
+ * Manages a server's disk space (rule X11). Limits the space for images and diffs, forecasts when
+ * the disk will be full, and keeps a reserve so that a full disk still allows metadata writes,
+ * point deletion and restores.
  */
 package io.backstay.space;

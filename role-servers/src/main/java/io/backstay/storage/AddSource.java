@@ -1,7 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
-import io.backstay.log.LoggedVolume;
 import io.backstay.metadata.TwinFile;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -15,6 +13,8 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Directory;
 import io.backstay.server.PathRefusal;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.AppliedLog;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
@@ -25,8 +25,9 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Adds a volume to this storage. For a logged volume, it creates the data file and the log if they
- * do not exist. If the same volume was cleared, it gets its data file back (rule U13).
+ * Adds a volume to this storage server. For a logged volume, creates the data file and the log if
+ * they do not exist. If the volume was cleared earlier, its preserved data file is reused (rule
+ * U13).
  */
 record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged)
     implements Task<StorageVolume, Work.AddVolume> {
@@ -42,7 +43,8 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
     String volume = start.volume();
     if (!record.volume().equals(volume)) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "the record is not for this volume on this storage")
+          Refusal.of(
+                  RefusalCode.BAD_INPUT, "the record is for a different volume or storage server")
               .attempted("add %s on %s".formatted(volume, parts.config().name()))
               .found("a record of " + record.volume()));
     }
@@ -74,12 +76,12 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
                   facts.kind() == DeviceFacts.Kind.ABSENT
                       ? RefusalCode.NOT_FOUND
                       : RefusalCode.SOURCE_SHORTER,
-                  "the source differs from the record")
+                  "the source does not match the volume record")
               .attempted(
-                  "add %s from %s with %d bytes"
+                  "add %s from %s (%d bytes)"
                       .formatted(volume, record.device(), record.sizeBytes()))
               .found(facts.words())
-              .next("give the path of an existing file or block device"));
+              .next("specify the path of an existing file or block device"));
     }
   }
 
@@ -97,10 +99,10 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
     if (facts.empty()) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.NOT_EMPTY, "the log device is not empty")
-            .attempted("make the log of %s at %s".formatted(volume, facts.path()))
+            .attempted("create the log of %s at %s".formatted(volume, facts.path()))
             .found(facts.words())
             .next(
-                "check with 'backstay inspect log-device %s' if it is the log of a volume, which may contain the newest writes; otherwise give a path that does not exist, or an empty block device (blkdiscard -z)"
+                "run 'backstay inspect log-device %s' to check whether the device holds a volume's log, which may contain that volume's newest writes. If it does not, specify a path that does not exist yet, or an empty block device (blkdiscard -z)"
                     .formatted(facts.path())));
   }
 
@@ -109,7 +111,7 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = parts.records().check(add.record());
     boolean hasLog = record.kind() == VolumeKind.LOGGED;
-    // A volume that was already added keeps the writes of its clients.
+    // Never reinitialise a volume that was already added: client writes would be lost.
     boolean isNew = store.get(operation.volume()).record().isEmpty();
     logged.paths().requirePermitted(record);
     logged.paths().take(record);
@@ -129,8 +131,8 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
   }
 
   /**
-   * Whether this storage has served the volume before and only its metadata are lost. Then data and
-   * log are used as they are: a new log would destroy writes of clients.
+   * Whether this storage server has served the volume before and has lost only its metadata. If so,
+   * the data and log are used as they are: a new log would destroy client writes.
    */
   private boolean wasServed(ProtectionRecord record, long epoch) throws IOException {
     Directory own = store.directory(record.volume());
@@ -147,8 +149,8 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
   }
 
   /**
-   * Creates the log, and the data file if there is none. Existing data are kept. If archives have
-   * newer ones, a person decides.
+   * Creates the log, and the data file if there is none. Existing data is kept. If an archive has
+   * newer data, an operator must decide.
    */
   private void make(RunningOperation operation, ProtectionRecord record)
       throws RefusedException, IOException, InterruptedException {
@@ -156,7 +158,7 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
     boolean isBlank = isBlank(record);
     BackupsElsewhere elsewhere = new BackupsElsewhere(parts, record);
     Optional<String> lacking = Optional.empty();
-    // The copy of a standby is filled from the target, so its age does not matter.
+    // A standby's copy is overwritten with the target's data, so an outdated copy is harmless.
     if (record.sendsLog(parts.config().name())) {
       if (isBlank) elsewhere.requireNone(operation, isNew);
       else if (!isNew) lacking = elsewhere.lacking(operation);
@@ -165,11 +167,11 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
       if (isBlank || isNew) logged.files().make(record);
       else logged.files().makeLog(record, lacking);
     } catch (IOException e) {
-      throw PathRefusal.unlessPassing(e, "make data and log of " + record.volume());
+      throw PathRefusal.unlessPassing(e, "create the data and log of " + record.volume());
     }
   }
 
-  /** Whether the volume's name is new in the catalog since this reservation (rule R0). */
+  /** Whether the volume's name was added to the catalog under this reservation (rule R0). */
   private static boolean isNew(ProtectionRecord record, long epoch) {
     return record.born().filter(born -> born == epoch).isPresent();
   }

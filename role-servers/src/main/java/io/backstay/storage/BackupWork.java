@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -10,6 +9,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
 import io.backstay.volume.Task;
@@ -19,20 +19,18 @@ import io.backstay.wire.Comparison;
 import java.io.IOException;
 import java.util.Optional;
 
-/**
- * Sends a volume to an archive: all data, or only the differences from the archive's newest point.
- */
+/** Sends a volume to an archive, either in full or as the changes since its newest point there. */
 record BackupWork<W extends Work.Backup>(
     RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged)
     implements Task<StorageVolume, W> {
-  /** Refused on a standby: an image of a logged volume is correct only with its log (rule X4). */
+  /** Refused on a standby: the image needs the log, which a standby does not send (rule X4). */
   @Override
   public StorageVolume admit(StorageVolume before, Command.Start start, W backup)
       throws RefusedException {
     ProtectionRecord record = before.record().orElseThrow();
     if (!record.sendsLog(parts.config().name()))
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "this storage is a standby of the volume")
+          Refusal.of(RefusalCode.WRONG_STATE, "this storage server is a standby for the volume")
               .attempted("back up %s from %s".formatted(start.volume(), parts.config().name()))
               .found("the target is " + record.storage())
               .next("to change the target: backstay target set " + start.volume()));
@@ -41,8 +39,8 @@ record BackupWork<W extends Work.Backup>(
     throw new RefusedException(
         Refusal.of(RefusalCode.WRONG_STATE, "no proxy is set for the volume")
             .attempted("back up " + start.volume())
-            .found("no server that sends its log to the archive")
-            .next("set one: backstay volume set %s --proxy p0".formatted(start.volume())));
+            .found("no server to forward the volume's log to the archive")
+            .next("set a proxy: backstay volume set %s --proxy p0".formatted(start.volume())));
   }
 
   private Optional<Comparison> comparison(RunningOperation operation, W backup) {

@@ -27,27 +27,28 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Asks archives and proxies for their data of a volume that this storage does not know (any more).
- * An empty or older data device must not replace the better copy (rule P3).
+ * Asks archives and proxies what data they have for a volume that this storage server has never had
+ * or has lost track of. An empty or outdated data device must not replace a better backup (rule
+ * P3).
  */
 record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
-  /** Maximum wait for a server that does not answer. */
+  /** How long to wait for an unreachable server. */
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final Duration LOOK = Duration.ofSeconds(1);
 
   /**
    * @param newest newest point of each archive, if it has one
-   * @param silent archives that do not answer
+   * @param silent unreachable archives
    */
   private record Known(Map<String, Point> newest, List<String> silent) {}
 
   /**
-   * Refuses an empty data device if the volume already has points: its zeroes would soon become the
-   * newest point.
+   * Refuses an empty data device if the volume already has points: otherwise the newest point would
+   * soon contain only zeroes.
    *
-   * @param isNew whether the volume's name is new in the catalog: then this does not wait for
-   *     servers
+   * @param isNew whether the volume's name is new in the catalog; if so, unreachable servers are
+   *     skipped
    */
   void requireNone(RunningOperation operation, boolean isNew)
       throws RefusedException, IOException, InterruptedException {
@@ -59,9 +60,9 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
   }
 
   /**
-   * Compares the data device with the last writes before the newest point.
+   * Checks that the data device contains the last writes of the newest point.
    *
-   * @return the data that the device lacks, in words; empty if it has all of them
+   * @return a description of the data missing from the device; empty if nothing is missing
    */
   Optional<String> lacking(RunningOperation operation)
       throws RefusedException, IOException, InterruptedException {
@@ -95,20 +96,20 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
       Optional<Reply.Volumes> answer = volumes(archive);
       if (answer.isEmpty()) silent.add(archive);
       answer
-          .flatMap(its -> its.find(record.volume()))
-          // An older record belongs to another volume that had the same name (rule R0).
-          .filter(its -> its.recordVersion() >= record.born().orElse(0L))
+          .flatMap(volumes -> volumes.find(record.volume()))
+          // A record older than 'born' belongs to an earlier volume with this name (rule R0).
+          .filter(facts -> facts.recordVersion() >= record.born().orElse(0L))
           .flatMap(Reply.VolumeFacts::newest)
           .ifPresent(point -> newest.put(archive, point));
     }
     return new Known(newest, silent);
   }
 
-  /** Empty if the server does not answer. */
+  /** Empty if the server does not respond. */
   private Optional<Reply.Volumes> volumes(String server) throws IOException, InterruptedException {
     try {
       Reply reply = parts.servers().call(server, new Command.ListVolumes(record.volume()));
-      return reply instanceof Reply.Volumes its ? Optional.of(its) : Optional.empty();
+      return reply instanceof Reply.Volumes volumes ? Optional.of(volumes) : Optional.empty();
     } catch (UnreachableException e) {
       return Optional.empty();
     }
@@ -118,16 +119,16 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
   private void awaitProxies(RunningOperation operation)
       throws RefusedException, IOException, InterruptedException {
     long begun = parts.time().nanos();
-    while (isOnItsWay() && parts.time().nanos() - begun < PATIENCE.toNanos()) {
+    while (isInTransit() && parts.time().nanos() - begun < PATIENCE.toNanos()) {
       operation.checkpoint();
       parts.time().sleep(LOOK);
     }
   }
 
-  private boolean isOnItsWay() throws IOException, InterruptedException {
+  private boolean isInTransit() throws IOException, InterruptedException {
     for (String proxy : record.shipping().map(Shipping::proxies).orElse(List.of()))
       if (volumes(proxy)
-          .flatMap(its -> its.find(record.volume()))
+          .flatMap(volumes -> volumes.find(record.volume()))
           .flatMap(Reply.VolumeFacts::spool)
           .filter(spool -> spool.diffs() > 0)
           .isPresent()) return true;
@@ -146,15 +147,15 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
       for (LastWritten.Block one : last.blocks()) {
         if (one.offset() + LastWritten.BLOCK_BYTES > data.sizeBytes()) continue;
         data.read(one.offset(), block.clear());
-        // Only the content from before the last write means that the write is missing. Any other
-        // content is newer.
+        // The write is missing only if the block still has its previous content. Any other content
+        // is newer.
         if (Payload.checksumsOf(block.flip())[0] == one.before()) missing++;
       }
     }
     if (missing == 0) return Optional.empty();
     Point newest = last.newest().orElseThrow();
     return Optional.of(
-        "%s has gid %d of %s. Of %d blocks that were written last before it, %d are older on %s"
+        "%s has gid %d, dated %s. Of the last %d blocks written before that point, %d still contain older data on %s"
             .formatted(
                 archive,
                 newest.gid(),
@@ -169,12 +170,12 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
     return new RefusedException(
         Refusal.of(
                 RefusalCode.WRONG_STATE,
-                "the volume has points, but its data at %s are gone"
+                "the volume has restore points, but its data on %s is missing"
                     .formatted(parts.config().name()))
             .attempted("create %s with an empty data device".formatted(volume))
-            .found("%s has gid %d of %s".formatted(archive, newest.gid(), newest.time()))
+            .found("%s has gid %d, dated %s".formatted(archive, newest.gid(), newest.time()))
             .next(
-                "backstay restore %1$s --in-place brings back the newest point; for an empty volume, take another name"
+                "to restore the newest point: backstay restore %1$s --in-place; to create an empty volume, choose another name"
                     .formatted(volume)));
   }
 
@@ -182,9 +183,9 @@ record BackupsElsewhere(RoleParts parts, ProtectionRecord record) {
     return new RefusedException(
         Refusal.of(
                 RefusalCode.WRONG_STATE,
-                "an archive that does not answer may have newer data of the volume")
+                "an unreachable archive may have newer data for the volume")
             .attempted(attempted.formatted(record.volume()))
-            .found("no answer from " + String.join(", ", silent))
-            .next("start it ('backstay doctor' says how), then repeat the command"));
+            .found("no response from " + String.join(", ", silent))
+            .next("start the archive ('backstay doctor' shows how), then retry the command"));
   }
 }

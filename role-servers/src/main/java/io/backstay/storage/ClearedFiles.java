@@ -1,8 +1,8 @@
 package io.backstay.storage;
 
-import io.backstay.images.Deletion;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.server.RoleParts;
+import io.backstay.volume.Deletion;
 import io.backstay.volume.VolumeStore;
 import java.io.IOException;
 import java.time.ZoneOffset;
@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Data files of cleared volumes that an operator deleted, too. Each stays for 7 days, so that
- * neither a mistake nor a stolen key destroys it at once (rule U13). If the disk fills, the oldest
- * go earlier.
+ * Data files that an operator marked for deletion when clearing a volume. Each is kept for 7 days,
+ * so that a mistake or a stolen key cannot destroy data immediately (rule U13). If the disk fills
+ * up, files are purged early, oldest first.
  */
 final class ClearedFiles {
   private static final Logger LOG = LoggerFactory.getLogger(ClearedFiles.class);
@@ -29,20 +29,20 @@ final class ClearedFiles {
     parts.directory().whenFull(this::deleteOldest);
   }
 
-  /** Deletes what is old enough, and more while the disk is full. To be called regularly. */
+  /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
   void deleteInTime() {
     try {
       for (OwnFiles.Deleted file : oldestFirst())
-        if (isOver(file)) delete(file, "its time is over");
+        if (isOver(file)) delete(file, "its undelete period has expired");
       parts.directory().requireRoom(0);
     } catch (NoSpaceException e) {
-      LOG.debug("no deleted data are left to make room: {}", e.getMessage());
+      LOG.debug("no deleted data is left to purge to free space: {}", e.getMessage());
     } catch (IOException e) {
-      LOG.warn("deleted data stay for now: {}", e.toString());
+      LOG.warn("deleted data is kept for now: {}", e.toString());
     }
   }
 
-  /** The name of the file has only the day, so it may stay for some hours longer. */
+  /** The file name records only the day, so the file may be kept a few hours longer. */
   private boolean isOver(OwnFiles.Deleted file) {
     return parts
         .holdClock()
@@ -60,14 +60,14 @@ final class ClearedFiles {
       delete(files.getFirst(), "the disk is full");
       return true;
     } catch (IOException e) {
-      LOG.warn("deleted data stay for now: {}", e.toString());
+      LOG.warn("deleted data is kept for now: {}", e.toString());
       return false;
     }
   }
 
   private static void delete(OwnFiles.Deleted file, String why) throws IOException {
     file.forGood();
-    LOG.info("{}: deleted for good, because {}", file, why);
+    LOG.info("{}: permanently deleted because {}", file, why);
   }
 
   private List<OwnFiles.Deleted> oldestFirst() throws IOException {

@@ -14,8 +14,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Hashes the source of a plain volume, to compare it with a point of an archive (rule P13). Its
- * moment is the change stamp (rule L10): while it stays the same, nobody has written to the source.
+ * Hashes the source of a plain volume for comparison with a point in an archive (rule P13). The
+ * change stamp identifies the moment being compared (rule L10): as long as the stamp is unchanged,
+ * nothing has written to the source.
  */
 record ComparedSource(RoleParts parts, VolumePaths paths) {
   SourceHashes hash(StorageVolume volume, HashSource wanted)
@@ -38,7 +39,10 @@ record ComparedSource(RoleParts parts, VolumePaths paths) {
             && before.evidence().equals(wanted.moment().orElse(before.evidence()));
     return new SourceHashes(
         before.evidence(),
-        volume.backup().filter(its -> its.stamp().equals(before)).map(StorageVolume.Backup::gid),
+        volume
+            .backup()
+            .filter(backup -> backup.stamp().equals(before))
+            .map(StorageVolume.Backup::gid),
         record.sizeBytes(),
         isSame
             ? hashes

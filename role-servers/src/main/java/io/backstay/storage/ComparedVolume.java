@@ -1,11 +1,11 @@
 package io.backstay.storage;
 
-import io.backstay.log.LoggedVolume;
-import io.backstay.log.WrittenRanges;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.WrittenRanges;
 import io.backstay.transfer.RangeHash;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.HashSource;
@@ -20,9 +20,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Hashes a served volume while clients write to it, to compare it with another storage (rule R8) or
- * with a point of an archive (rule P13). If two hashes differ although no write was noted, the data
- * were different before.
+ * Hashes a served volume while clients write to it, for comparison with another storage server
+ * (rule R8) or with a point in an archive (rule P13). If two hashes differ although no write was
+ * recorded, the copies really differ.
  */
 final class ComparedVolume {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
@@ -32,7 +32,7 @@ final class ComparedVolume {
   private final WrittenRanges sinceBegin;
   private final WrittenRanges sinceCut;
 
-  /** The cut since which {@link #sinceCut} notes written ranges; empty if there is none. */
+  /** The cut at which {@link #sinceCut} started tracking writes; empty if there is none. */
   private volatile String moment = "";
 
   ComparedVolume(LoggedVolume volume) {
@@ -41,7 +41,7 @@ final class ComparedVolume {
     this.sinceCut = volume.watch();
   }
 
-  /** For another storage. */
+  /** Hashes ranges for comparison with another storage server. */
   RangeHashes hash(HashRanges wanted, BufferPool pool) throws IOException, InterruptedException {
     long sizeBytes = volume.sizeBytes();
     if (wanted.begin()) sinceBegin.begin(sizeBytes);
@@ -53,13 +53,13 @@ final class ComparedVolume {
       for (long range = first; range * RANGE_BYTES < end; range++)
         hashes.add(live(image, range, sizeBytes, lease.buffer()).hash());
     }
-    // Asked after the reads, so that each write which they saw was noted.
+    // Check after the reads, so that every write visible to them has been recorded.
     long seen = 0;
     for (int i = 0; i < hashes.size(); i++) if (sinceBegin.isWritten(first + i)) seen |= 1L << i;
     return new RangeHashes(hashes, seen, end < sizeBytes ? image.nextData(end) : end);
   }
 
-  /** For an archive. */
+  /** Hashes ranges for comparison with an archive. */
   SourceHashes hash(HashSource wanted, BufferPool pool)
       throws RefusedException, IOException, InterruptedException {
     try (BufferPool.Lease lease = pool.take()) {
@@ -69,7 +69,7 @@ final class ComparedVolume {
       List<Hashed> hashes = new ArrayList<>();
       for (long range : wanted.ranges()) {
         Hashed one = live(image, range, sizeBytes, lease.buffer());
-        // Keep this order: another comparison changes the moment before it clears the notes.
+        // Order matters: a concurrent comparison changes the moment before it clears sinceCut.
         boolean written = sinceCut.isWritten(range) || !moment.equals(wanted.moment().get());
         hashes.add(new Hashed(one.hash(), one.checksums(), written));
       }
@@ -80,13 +80,13 @@ final class ComparedVolume {
     }
   }
 
-  /** The end of the hole after the last of these ranges; 0 if there is no such range. */
+  /** Where the hole after the last listed range ends; 0 if that range ends the volume. */
   static long zeroesUpTo(BlockDevice image, List<Long> ranges, long sizeBytes) throws IOException {
     if (ranges.isEmpty() || ranges.getLast() >= (sizeBytes - 1) / RANGE_BYTES) return 0;
     return Math.min(sizeBytes, image.nextData((ranges.getLast() + 1) * RANGE_BYTES));
   }
 
-  /** Ends the hole at the first range that was written, or discarded, since the cut. */
+  /** Shortens the hole to end at the first range written or discarded since the cut. */
   private long unwritten(List<Long> ranges, long zeroesUpTo) {
     if (zeroesUpTo == 0) return 0;
     return sinceCut.nextWritten(ranges.getLast() + 1, zeroesUpTo / RANGE_BYTES) * RANGE_BYTES;
@@ -109,7 +109,6 @@ final class ComparedVolume {
     });
   }
 
-  /** Hashes the current data of a range. */
   static Hashed live(BlockDevice image, long range, long sizeBytes, ByteBuffer buffer)
       throws IOException {
     long offset = range * RANGE_BYTES;
@@ -120,7 +119,7 @@ final class ComparedVolume {
     return hashed(bytes.flip(), false);
   }
 
-  /** Length of a range: shorter for the last one, 0 after the end of the volume. */
+  /** Length of a range. The last range may be shorter; a range past the end has length 0. */
   private static int length(long range, long sizeBytes) {
     return Math.clamp(sizeBytes - range * RANGE_BYTES, 0, RANGE_BYTES);
   }

@@ -24,22 +24,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds data and log files that were deleted while their volume is served. Their data exist until
- * the storage closes them. So no data are lost yet, and when the volume is stopped, its data get a
- * new file.
+ * Detects data and log files that were deleted while their volume is being served. Their content
+ * survives until the storage server closes them, so nothing is lost yet. When the volume is
+ * stopped, its data is copied to a new file.
  */
 final class DeletedFiles {
   private static final Logger LOG = LoggerFactory.getLogger(DeletedFiles.class);
   private static final int COPY_BYTES = 1 << 20;
 
-  /** Suffix of an incomplete copy. */
   private static final String UNFINISHED = ".backstay-copy";
 
   private final RoleParts parts;
   private final VolumeStore<StorageVolume> store;
   private final VolumePaths paths;
 
-  /** The paths of each served volume that are files. Block devices cannot be deleted. */
+  /** The paths of each served volume's regular files. Block devices cannot be deleted. */
   private final Map<String, List<String>> files = new ConcurrentHashMap<>();
 
   private final ReentrantLock noting = new ReentrantLock();
@@ -50,7 +49,7 @@ final class DeletedFiles {
     this.paths = paths;
   }
 
-  /** To be called before the volume is opened. */
+  /** Call this before the volume is opened. */
   void watch(ProtectionRecord record) throws IOException {
     List<String> found = new ArrayList<>();
     for (String path : List.of(record.device(), record.log().map(LogPlan::path).orElseThrow()))
@@ -58,7 +57,7 @@ final class DeletedFiles {
     files.put(record.volume(), found);
   }
 
-  /** The deleted file of a served volume, if there is one. */
+  /** Reports a problem if one of a served volume's files has been deleted. */
   Optional<ReportedProblem> trouble(String volume) {
     List<String> deleted =
         files.getOrDefault(volume, List.of()).stream().filter(this::isDeleted).toList();
@@ -66,7 +65,7 @@ final class DeletedFiles {
     return Optional.of(
         new ReportedProblem(
             ReportedProblem.Kind.FILE_DELETED,
-            "%s was deleted. %s still has it open, and it is lost if this process dies"
+            "%s was deleted. %s still has it open, but the data will be lost if that process dies"
                 .formatted(String.join(" and ", deleted), parts.config().name())));
   }
 
@@ -79,9 +78,9 @@ final class DeletedFiles {
   }
 
   /**
-   * Copies the data to a new file of the same name if their file was deleted.
+   * If the data file was deleted, copies its content to a new file with the same name.
    *
-   * @param data the open file; its data are lost when it is closed
+   * @param data the open file; its content is lost when it is closed
    */
   void save(String volume, BlockDevice data) throws IOException {
     Optional<ProtectionRecord> record = store.get(volume).record();
@@ -99,9 +98,9 @@ final class DeletedFiles {
     try {
       paths.take(record.get());
     } catch (RefusedException e) {
-      LOG.warn("volume {}: {} is used by another program: {}", volume, path, e.toString());
+      LOG.warn("volume {}: {} is in use by another program: {}", volume, path, e.toString());
     }
-    LOG.warn("volume {}: {} was deleted and is there again, with all data", volume, path);
+    LOG.warn("volume {}: {} was deleted and has been recreated with all its data", volume, path);
   }
 
   private static void copy(BlockDevice data, BlockDevice into) throws IOException {
@@ -116,8 +115,8 @@ final class DeletedFiles {
   }
 
   /**
-   * Files that replaced deleted ones, by path. This list is outside of the volumes' directories, so
-   * it survives the loss of a volume's metadata.
+   * Files that replaced deleted ones, by path. This list is stored outside the volumes'
+   * directories, so it survives the loss of a volume's metadata.
    */
   record Copies(Map<String, Copy> byPath) {
     Copies {
@@ -126,8 +125,8 @@ final class DeletedFiles {
   }
 
   /**
-   * @param of identity in the volume's record
-   * @param now identity of the new file
+   * @param of the identity in the volume's record
+   * @param now the identity of the new file
    */
   record Copy(SourceIdentity of, SourceIdentity now) {}
 
@@ -146,18 +145,15 @@ final class DeletedFiles {
     }
   }
 
-  /**
-   * The identity of the deleted file that this storage has replaced at this path. Empty for all
-   * other files.
-   */
+  /** The identity of the deleted file that this server replaced at this path, if any. */
   Optional<SourceIdentity> known(String path) throws IOException {
-    Optional<Copy> copy = noted().load().map(its -> its.byPath().get(path));
+    Optional<Copy> copy = noted().load().map(copies -> copies.byPath().get(path));
     return copy.isPresent() && copy.get().now().isDeviceAt(parts.devices(), path)
         ? Optional.of(copy.get().of())
         : Optional.empty();
   }
 
-  /** Whether the volume's data file was created by this storage to replace a deleted one. */
+  /** Whether this server created the volume's data file to replace a deleted file. */
   boolean isCopy(ProtectionRecord record) throws IOException {
     return known(record.device()).equals(Optional.of(record.source()));
   }

@@ -16,12 +16,12 @@ import java.nio.file.Path;
 import java.util.function.Predicate;
 
 /**
- * The directories of dqlite nodes on this machine, for a recovery of their cluster (rule P22).
+ * The directories of dqlite nodes on this host, for recovering their cluster (rule P22).
  *
  * @param self name of this server
  */
 record DqliteNodes(String self, GrantCheck grants, Approved approved) {
-  /** See {@link io.backstay.server.PermittedPaths#isApproved}. */
+
   interface Approved {
     boolean hasOne(Predicate<String> fits) throws IOException, InterruptedException;
   }
@@ -32,9 +32,10 @@ record DqliteNodes(String self, GrantCheck grants, Approved approved) {
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.PATH_NOT_APPROVED,
-                  "no operator has approved %s: backstay run approve ID".formatted(command.path()))
+                  "no operator has approved %s; to approve it: backstay run approve ID"
+                      .formatted(command.path()))
               .attempted("recover a dqlite node")
-              .next("'backstay run list --open' shows the ID"));
+              .next("to find the ID: backstay run list --open"));
     }
     if (command instanceof DqliteCommand.PutAsideDqlite aside) requireApproved(aside);
     try {
@@ -45,8 +46,8 @@ record DqliteNodes(String self, GrantCheck grants, Approved approved) {
   }
 
   /**
-   * A run that was never approved has left nothing, and may end. So may one that has installed all
-   * directories, and repeats that because an answer was lost.
+   * Whether the command needs no approval. A run that was never approved has nothing to roll back.
+   * A run that has installed all directories may be repeating the step because a reply was lost.
    */
   private static boolean isOver(DqliteCommand command) throws IOException {
     return switch (command) {
@@ -57,7 +58,7 @@ record DqliteNodes(String self, GrantCheck grants, Approved approved) {
     };
   }
 
-  /** An operator may have named the directory, or a link to it (rule U2). */
+  /** The operator may have approved either the directory or a link to it (rule U2). */
   private boolean isPermitted(String path) throws IOException, InterruptedException {
     Path home = home(path);
     return approved.hasOne(one -> home(one).equals(home));
@@ -71,17 +72,18 @@ record DqliteNodes(String self, GrantCheck grants, Approved approved) {
     }
   }
 
-  /** Checks the grant. All other steps leave the directory in use unchanged. */
+  /** Checks the grant. No other step modifies the live directory. */
   private void requireApproved(DqliteCommand.PutAsideDqlite aside) throws RefusedException {
     DqliteExchange exchange = aside.exchange();
     String server = exchange.nodes().get(aside.node()).server();
     if (!server.equals(self))
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "that directory is on the machine of another server")
+          Refusal.of(RefusalCode.BAD_INPUT, "that directory is on another server's host")
               .found("%s instead of %s".formatted(server, self)));
     if (aside.grant().isEmpty())
       throw new RefusedException(
-          Refusal.of(RefusalCode.GRANT_REQUIRED, "an operator has to approve the exchange")
+          Refusal.of(
+                  RefusalCode.GRANT_REQUIRED, "an operator must approve replacing the directories")
               .next("backstay recover approve " + exchange.cluster()));
     grants.check(
         aside.grant().get(),

@@ -1,8 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
-import io.backstay.log.LogHistory;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -10,6 +7,9 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.AppliedLog;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -23,25 +23,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a point of all writes of the clients before the volume's log is discarded (rule P12). It
- * needs only the log, so it also works if the data device is lost. The volume is not served
- * meanwhile.
+ * Creates a point that contains all client writes before a volume's log is discarded (rule P12).
+ * Needs only the log, so it works even if the data device is lost. The volume is not served in the
+ * meantime.
  */
 record FinalPoint(RoleParts parts, LoggedVolumes logged) {
   private static final Logger LOG = LoggerFactory.getLogger(FinalPoint.class);
 
-  /** Label by which people find the point. */
   static final String LABEL = "before-restore";
 
   private static final Duration LOOK = Duration.ofMillis(200);
 
   /**
-   * Returns when an archive can restore the point.
+   * Blocks until an archive can restore the point.
    *
-   * @param archive that must get the point, if it follows the log
-   * @param isLost whether the volume's data are lost: then an unreadable log counts as lost, too
-   * @return the gid; empty if no archive follows the log, or if the log is lost
-   * @throws RefusedException if the log cannot be read although the data exist
+   * @param archive the archive that must get the point, if that archive receives the log
+   * @param isLost whether the volume's data is lost; if so, an unreadable log also counts as lost
+   * @return the gid; empty if no archive receives the log, or if the log is lost
+   * @throws RefusedException if the log is unreadable although the data exists
    */
   Optional<Long> keep(
       RunningOperation operation, ProtectionRecord record, String archive, boolean isLost)
@@ -58,7 +57,7 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
       List<String> archives =
           record.archives().contains(archive) ? List.of(archive) : record.archives();
       operation.step(
-          "waiting until %s has all writes".formatted(String.join(" or ", archives)),
+          "waiting for %s to receive all writes".formatted(String.join(" or ", archives)),
           record.sizeBytes());
       while (!isRestorable(record.volume(), last.gid(), archives)) {
         operation.checkpoint();
@@ -80,17 +79,20 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
     try {
       return Optional.of(LoggedVolume.open(logged.files().of(record), true));
     } catch (IOException e) {
-      LOG.warn("volume {}: its last writes cannot be read", record.volume(), e);
+      LOG.warn("volume {}: cannot read the most recent writes", record.volume(), e);
       if (isLost || e instanceof MalformedLogException) return Optional.empty();
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the log of the volume cannot be read")
-              .attempted("make a point of the current data of %s".formatted(record.volume()))
+          Refusal.of(RefusalCode.WRONG_STATE, "the volume's log cannot be read")
+              .attempted(
+                  "create a restore point from the current data of %s".formatted(record.volume()))
               .found(String.valueOf(e.getMessage()))
-              .next("to restore without its last writes, move %s away first".formatted(log)));
+              .next(
+                  "to restore without the most recent writes, first move %s elsewhere"
+                      .formatted(log)));
     }
   }
 
-  /** The snapshot at the end of the log. An earlier attempt may have taken it. */
+  /** Takes the snapshot at the end of the log, unless an earlier attempt already did. */
   private static Cut last(LoggedVolume volume)
       throws RefusedException, IOException, InterruptedException {
     LogHistory history = volume.history();
@@ -104,7 +106,7 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
   }
 
   /**
-   * @throws RefusedException if all archives have lost the volume: they would never have the point
+   * @throws RefusedException if all archives have lost the volume, so the point can never arrive
    */
   private boolean isRestorable(String volume, long gid, List<String> archives)
       throws RefusedException, IOException, InterruptedException {
@@ -113,21 +115,21 @@ record FinalPoint(RoleParts parts, LoggedVolumes logged) {
       try {
         Reply reply = parts.servers().call(archive, Command.ListPoints.of(volume, gid));
         if (reply instanceof Reply.Points found
-            && found.points().stream().filter(Point::clean).anyMatch(its -> its.gid() == gid))
+            && found.points().stream().filter(Point::clean).anyMatch(point -> point.gid() == gid))
           return true;
         boolean isLost =
             reply instanceof Reply.Refused refused
                 && refused.refusal().code() == RefusalCode.UNKNOWN_VOLUME;
         if (isLost) lost++;
       } catch (UnreachableException e) {
-        // This or another archive is asked again.
+        // Retry with this or another archive.
       }
     }
     if (lost == archives.size())
       throw new RefusedException(
           Refusal.of(RefusalCode.POINT_NOT_REACHABLE, "the archive has lost the volume's points")
               .attempted("restore %s in place".formatted(volume))
-              .found("no data of the volume at " + String.join(", ", archives))
+              .found("no data for the volume on " + String.join(", ", archives))
               .next("restore from another archive: backstay recover run " + volume));
     return false;
   }

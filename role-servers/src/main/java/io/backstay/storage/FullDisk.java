@@ -3,10 +3,7 @@ package io.backstay.storage;
 import io.backstay.seam.NoSpaceException;
 import java.util.stream.Stream;
 
-/**
- * Checks if a failure was caused by a full disk. Such a failure ends by itself when there is space
- * again.
- */
+/** Checks whether a failure was caused by a full disk and will clear once space is freed. */
 final class FullDisk {
   private static final int CAUSES_MAX = 20;
 

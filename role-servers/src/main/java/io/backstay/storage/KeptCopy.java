@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
@@ -10,6 +9,7 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Devices;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.AppliedLog;
 import io.backstay.volume.RunningOperation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,21 +18,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the data of a volume before a restore in place replaces them, if no point contains them: a
- * copy beside the volume's file, or beside its metadata if it is a block device (rule P12). If the
- * file system cannot share data between files, the copy needs additional space.
+ * Saves a volume's data before an in-place restore overwrites it, if no point contains that data
+ * (rule P12). The copy is stored next to the volume's file, or, for a block device, next to the
+ * volume's metadata. The copy uses additional space unless the file system can share data between
+ * files.
  */
 record KeptCopy(RoleParts parts, LoggedVolumes logged) {
   private static final Logger LOG = LoggerFactory.getLogger(KeptCopy.class);
   private static final String END = ".before-restore";
 
-  /** Part of the file system that stays free. */
+  /** Percentage of the file system to leave free. */
   private static final int FREE_PERCENT = 5;
 
   /**
-   * Makes the copy. It is durable when this returns.
+   * Creates the copy and makes it durable.
    *
-   * @return path of the copy; empty if there is no room for it, or if there are no data
+   * @return path of the copy; empty if there is no data or too little space
    */
   Optional<String> keep(RunningOperation operation, ProtectionRecord record)
       throws RefusedException, IOException, InterruptedException {
@@ -42,15 +43,18 @@ record KeptCopy(RoleParts parts, LoggedVolumes logged) {
     String path = unused(isFile ? record.device() : logged.ownPlace(record.volume()).data());
     String partial = path + ".partial";
     devices.delete(partial);
-    operation.step("copying the current data of the volume to " + path, record.sizeBytes());
+    operation.step("copying the volume's current data to " + path, record.sizeBytes());
     boolean isThere =
         isFile && devices.cloneAs(record.device(), partial) || copy(operation, record, partial);
     if (!isThere) {
-      LOG.warn("{}: there is no room at {} for a copy of its current data", record.volume(), path);
+      LOG.warn(
+          "{}: not enough space at {} for a copy of the volume's current data",
+          record.volume(),
+          path);
       return Optional.empty();
     }
     devices.rename(partial, path);
-    LOG.info("{}: its data from before the restore are now in {}", record.volume(), path);
+    LOG.info("{}: the data from before the restore is now in {}", record.volume(), path);
     return Optional.of(path);
   }
 
@@ -60,7 +64,7 @@ record KeptCopy(RoleParts parts, LoggedVolumes logged) {
       AppliedLog.complete(logged.files().of(record));
     } catch (IOException e) {
       LOG.warn(
-          "{}: its log cannot be applied, so the copy lacks writes that are only there",
+          "{}: the log cannot be applied, so the copy lacks writes that exist only in the log",
           record.volume(),
           e);
     }

@@ -16,8 +16,8 @@ import java.util.TreeMap;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The metrics of the logs of all volumes that this storage serves. Metrics about sending exist only
- * for volumes whose log goes to an archive.
+ * Log metrics for all volumes on this storage server. Sending metrics exist only for volumes whose
+ * log is sent to an archive.
  */
 final class LogMeters {
   private final Map<MultiGauge, ToDoubleFunction<LogFacts>> gauges = new LinkedHashMap<>();
@@ -33,19 +33,19 @@ final class LogMeters {
         registry,
         "not.durable",
         "bytes",
-        "newest log that a power failure would lose",
+        "amount of recent log data that would be lost in a power failure",
         LogFacts::notDurableBytes);
     gauge(
         registry,
         "not.written",
         "bytes",
-        "newest log that is not yet known to be on the data device",
+        "amount of recent log data not yet confirmed as written to the data device",
         LogFacts::notWrittenBytes);
     gauge(
         registry,
         "time.to.full",
         "seconds",
-        "time until the log is full at the current rate; infinite if it does not fill",
+        "time until the log is full at the current rate; infinite if it is not filling up",
         facts -> facts.secondsToFull().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY));
     gauge(registry, "cuts", null, "cuts in the log", LogFacts::cuts);
     gauge(
@@ -58,14 +58,19 @@ final class LogMeters {
         registry,
         "given.up",
         null,
-        "1 if the log was discarded before an archive had it, else 0",
+        "1 if the log was discarded before an archive received it, else 0",
         facts -> facts.givenUp().isPresent() ? 1 : 0);
-    way(registry, "unsent", "bytes", "log that no proxy has stored", ShippingFacts::unsentBytes);
+    way(
+        registry,
+        "unsent",
+        "bytes",
+        "amount of log data that no proxy has stored yet",
+        ShippingFacts::unsentBytes);
     way(
         registry,
         "unarchived",
         "bytes",
-        "durable log that is not known to be at all archives",
+        "amount of durable log data not yet confirmed by every archive",
         ShippingFacts::unarchivedBytes);
     way(
         registry,
@@ -77,7 +82,7 @@ final class LogMeters {
         registry,
         "failing",
         "seconds",
-        "time since proxies stopped accepting the log; 0 if one accepts it",
+        "time since the proxies stopped accepting the log; 0 while any proxy accepts it",
         facts -> facts.failingSince().map(this::secondsSince).orElse(0.0));
   }
 
@@ -120,19 +125,19 @@ final class LogMeters {
   }
 
   /**
-   * @param facts of all served volumes, by name; to be updated every few seconds
+   * @param facts the facts of all served volumes, by name; update them every few seconds
    */
   void show(Map<String, LogFacts> facts) {
     gauges.forEach((gauge, value) -> gauge.register(rows(facts, value), true));
     Map<String, ShippingFacts> sending = new TreeMap<>();
-    facts.forEach((volume, its) -> its.shipping().ifPresent(way -> sending.put(volume, way)));
+    facts.forEach((volume, each) -> each.shipping().ifPresent(way -> sending.put(volume, way)));
     ways.forEach((gauge, value) -> gauge.register(rows(sending, value), true));
   }
 
   private static <T> List<MultiGauge.Row<?>> rows(Map<String, T> all, ToDoubleFunction<T> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     all.forEach(
-        (volume, its) -> rows.add(MultiGauge.Row.of(Tags.of("volume", volume), its, value)));
+        (volume, each) -> rows.add(MultiGauge.Row.of(Tags.of("volume", volume), each, value)));
     return rows;
   }
 }

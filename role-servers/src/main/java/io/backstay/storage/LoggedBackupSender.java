@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -12,6 +11,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.transfer.ImageSender;
 import io.backstay.transfer.LiveSource;
 import io.backstay.transfer.Range;
@@ -20,6 +20,7 @@ import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Comparison;
 import io.backstay.wire.Frame;
+import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
 import java.util.Optional;
@@ -27,57 +28,44 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One attempt at a backup of a logged volume while clients use it. It continues where the archive's
- * durable data end (rule X4):
+ * One attempt to back up a logged volume while it is in use. The attempt resumes where the
+ * archive's durable data ends (rule X4):
  *
  * <pre>
- *   begin a session if the log is not yet kept for the archive    ({@link SessionBegin})
+ *   start a session if the log is not yet kept for the archive    ({@link SessionBegin})
  *   make the begin cut, durable before the first read
- *   read ranges through the volume; send each when the log is durable for all writes in it
+ *   read ranges through the volume; send each once all its writes are durable in the log
  *     meanwhile the log itself goes to the proxies                ({@link WlogSender})
  *   make the end cut, after the last read
  *   the archive commits the image |begin,end| and follows the session
  * </pre>
  *
- * <p>If log is lost during the backup, this attempt ends. The next one begins a new session. It
- * compares the data that the archive already has, and keeps those that are still correct (rule X5).
+ * <p>If log data is lost during the backup, this attempt fails. The next attempt starts a new
+ * session, compares the data that the archive already has, and keeps the ranges that are still
+ * correct (rule X5).
  */
-final class LoggedBackupSender {
+record LoggedBackupSender(
+    RoleParts parts,
+    ProtectionRecord record,
+    Work.Backup work,
+    LoggedVolume volume,
+    Optional<Comparison> comparison) {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedBackupSender.class);
-
-  private final RoleParts parts;
-  private final ProtectionRecord record;
-  private final Work.Backup work;
-  private final LoggedVolume volume;
-  private final Optional<Comparison> comparison;
-
-  LoggedBackupSender(
-      RoleParts parts,
-      ProtectionRecord record,
-      Work.Backup work,
-      LoggedVolume volume,
-      Optional<Comparison> comparison) {
-    this.parts = parts;
-    this.record = record;
-    this.work = work;
-    this.volume = volume;
-    this.comparison = comparison;
-  }
 
   WorkResult.BackedUp send(RunningOperation operation)
       throws RefusedException, IOException, InterruptedException {
-    OldCopyCheck putBack = new OldCopyCheck(parts, record, volume);
-    putBack.requireNone(work.archive());
+    OldCopyCheck oldCopyCheck = new OldCopyCheck(parts, record, volume);
+    oldCopyCheck.requireNone(work.archive());
     try {
       return pass(operation);
     } catch (RefusedException e) {
       if (e.refusal().code() == RefusalCode.SOURCE_OLD) {
         OldCopyCheck.note(volume, volume.history().session(), e.refusal().found());
-        throw putBack.refused();
+        throw oldCopyCheck.refused();
       }
       if (e.refusal().code() != RefusalCode.OTHER_LOG) throw e;
       LOG.warn(
-          "volume {}: {} does not follow this session of the log any more: starting a new session",
+          "volume {}: {} no longer accepts this log session; starting a new session",
           volume.name(),
           work.archive());
       volume.reset();
@@ -87,7 +75,7 @@ final class LoggedBackupSender {
 
   private WorkResult.BackedUp pass(RunningOperation operation)
       throws RefusedException, IOException, InterruptedException {
-    operation.step("beginning to follow the log", volume.sizeBytes());
+    operation.step("starting to track the log", volume.sizeBytes());
     Session session =
         new SessionBegin(parts, record, operation.entry()).ensure(volume, work.archive());
     Cut begin = volume.cut();
@@ -110,10 +98,8 @@ final class LoggedBackupSender {
                 operation.entry().epoch(),
                 sizeBytes,
                 new ChangeStamp("session " + origin.session().uuid()),
-                Optional.of(origin),
-                comparison,
-                Optional.empty(),
-                Optional.empty())));
+                new ImageSource.Logged(origin),
+                comparison)));
     Message.ImageResume resume = PlainBackupSender.resume(channel);
     if (resume.committed().isPresent()) return result(operation, resume.committed().get());
     operation.step("sending", sizeBytes);
@@ -139,10 +125,7 @@ final class LoggedBackupSender {
     return PlainBackupSender.result(parts, operation, committed, volume.sizeBytes());
   }
 
-  /**
-   * Reads ranges of the volume while its log has no gap. After a gap, no log could correct later
-   * ranges.
-   */
+  /** Reads ranges. Fails if the log has a gap, as the log can then no longer correct them. */
   private record Unbroken(LoggedVolume volume, Session session, LiveSource ranges)
       implements RangeSource {
     @Override
@@ -169,7 +152,7 @@ final class LoggedBackupSender {
     void requireUnbroken() throws IOException {
       if (volume.feed().session().equals(Optional.of(session))) return;
       throw new IOException(
-          "log of %s was lost during its backup, which starts again in a new session"
+          "part of the log of %s was lost during the backup; the backup will restart in a new session"
               .formatted(volume.name()));
     }
   }

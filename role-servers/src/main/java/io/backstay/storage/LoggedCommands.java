@@ -1,11 +1,11 @@
 package io.backstay.storage;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
 import io.backstay.server.DestroyCheck;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.volume.Operations;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
@@ -16,23 +16,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Commands for logged volumes that take effect at once, if the state of the volume allows them. */
-final class LoggedCommands {
-  private final VolumeStore<StorageVolume> store;
-  private final Operations<StorageVolume> operations;
-  private final LoggedVolumes logged;
-  private final DestroyCheck destroying;
-
-  LoggedCommands(
-      VolumeStore<StorageVolume> store,
-      Operations<StorageVolume> operations,
-      LoggedVolumes logged,
-      DestroyCheck destroying) {
-    this.destroying = destroying;
-    this.store = store;
-    this.operations = operations;
-    this.logged = logged;
-  }
+/** Immediate commands for logged volumes. Each runs only if the volume's state allows it. */
+record LoggedCommands(
+    VolumeStore<StorageVolume> store,
+    Operations<StorageVolume> operations,
+    LoggedVolumes logged,
+    DestroyCheck destroying) {
 
   Reply answer(ForLoggedVolume command, Function<StorageVolume, Reply.VolumeFacts> facts)
       throws RefusedException, IOException, InterruptedException {
@@ -57,8 +46,8 @@ final class LoggedCommands {
       case Command.AcceptLoss _ -> {
         destroying.requireUnheld(volume, OperationKind.ACCEPT_LOSS);
         logged.serveWithLoss(change(volume, OperationKind.ACCEPT_LOSS));
-        // Begin a new session, so that the points which others have and this storage lacks stay
-        // restorable (rule P3).
+        // Start a new session, so that points that only other servers have stay restorable (rule
+        // P3).
         if (logged.facts(volume).flatMap(Reply.LogFacts::putBack).isPresent())
           served(volume).reset();
       }
@@ -70,9 +59,7 @@ final class LoggedCommands {
     }
   }
 
-  /**
-   * Changes the volume to the state that the table defines, durably. All commands use this method.
-   */
+  /** Durably applies the transition from the state table. All commands use this. */
   private ProtectionRecord change(String volume, OperationKind kind)
       throws RefusedException, IOException {
     return store

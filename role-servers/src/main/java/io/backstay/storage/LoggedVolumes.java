@@ -1,10 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
-import io.backstay.log.LogHistory;
-import io.backstay.log.LogSettings;
-import io.backstay.log.LoggedVolume;
-import io.backstay.log.VolumeParts;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -15,6 +10,11 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.RoleParts;
 import io.backstay.space.Forecast;
+import io.backstay.storage.log.AppliedLog;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.VolumeParts;
 import io.backstay.volume.RunningOperation;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Reply;
@@ -31,7 +31,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The logged volumes of a storage: creates, serves and removes them. */
+/** Creates, serves and removes a storage server's logged volumes. */
 final class LoggedVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedVolumes.class);
   private static final Duration OPENING_PATIENCE = Duration.ofSeconds(5);
@@ -44,7 +44,7 @@ final class LoggedVolumes {
   private final DeletedFiles deleted;
   private final Map<String, ServedVolume> served = new ConcurrentHashMap<>();
 
-  /** Volumes that are still being opened after the storage started. */
+  /** Volumes that are still being opened after server startup. */
   private final Set<String> opening = ConcurrentHashMap.newKeySet();
 
   private final ServingTroubles troubles = new ServingTroubles();
@@ -67,9 +67,9 @@ final class LoggedVolumes {
   }
 
   /**
-   * Opens all volumes that should be served, in parallel. One that fails does not affect the
-   * others. Waits briefly for them, so that the storage's first answers already say which ones
-   * work; a volume that takes longer is reported as still opening.
+   * Opens all volumes that should be served, in parallel and independently. Waits briefly, so that
+   * the server's first replies already show which volumes work. A volume that takes longer is
+   * reported as still opening.
    */
   void start() {
     for (StorageVolume volume : store.all())
@@ -95,9 +95,9 @@ final class LoggedVolumes {
   }
 
   /**
-   * Opens a volume again after one of its devices failed or was full. It is treated as after a
-   * crash: opening it examines its state, and writes possibly lost data again (rules L3, L4). This
-   * is repeated until the device works.
+   * Reopens a volume after one of its devices failed or filled up. As after a crash, opening checks
+   * the volume's state and rewrites any data that may have been lost (rules L3, L4). This is
+   * retried until the device works.
    */
   void heal(String name) throws InterruptedException {
     ReentrantLock lock = lock(name);
@@ -108,7 +108,7 @@ final class LoggedVolumes {
       if (failed) withdrawFailed(name);
       if (failed || one == null && troubles.mayHeal(name)) serveIfReady(name);
     } catch (RuntimeException e) {
-      LOG.error("volume {} could not be opened again", name, e);
+      LOG.error("volume {} could not be reopened", name, e);
     } finally {
       lock.unlock();
     }
@@ -122,7 +122,7 @@ final class LoggedVolumes {
     try {
       withdraw(name);
     } catch (IOException e) {
-      LOG.info("volume {} is opened again: {}", name, e.getMessage());
+      LOG.info("volume {} is being reopened: {}", name, e.getMessage());
     }
   }
 
@@ -134,7 +134,7 @@ final class LoggedVolumes {
     return new OwnFiles(store.directory(volume)).place();
   }
 
-  /** Does nothing if the volume was stopped meanwhile, or if it is already served. */
+  /** Does nothing if the volume has since been stopped or is already being served. */
   void serveIfReady(String name) {
     ReentrantLock lock = lock(name);
     lock.lock();
@@ -152,14 +152,14 @@ final class LoggedVolumes {
   }
 
   /**
-   * Opens the volume and admits clients. If this fails, the error is shown as the volume's trouble.
-   * Does nothing if it is already served.
+   * Opens the volume and accepts clients. A failure is reported through {@link #trouble}. Does
+   * nothing if the volume is already served.
    */
   void serve(ProtectionRecord record) {
     serve(record, false);
   }
 
-  /** As {@link #serve}, even if the newest writes are lost (rule L2). */
+  /** Like {@link #serve}, but accepts the loss of the newest writes (rule L2). */
   void serveWithLoss(ProtectionRecord record) {
     serve(record, true);
   }
@@ -174,7 +174,6 @@ final class LoggedVolumes {
     }
   }
 
-  /** The paths of volumes outside of the storage's own directory. */
   VolumePaths paths() {
     return paths;
   }
@@ -184,8 +183,8 @@ final class LoggedVolumes {
   }
 
   /**
-   * Creates a missing log again if no data are lost by that. If the user chose the path of the log,
-   * its disk may just be disconnected. Then the user has to accept the loss.
+   * Recreates a missing log if that loses no data. If the user chose the log's path, the disk may
+   * merely be disconnected, so the user must accept the loss first.
    */
   private void prepare(ProtectionRecord record, boolean lossAccepted) throws IOException {
     try {
@@ -196,10 +195,12 @@ final class LoggedVolumes {
           (isOwn || lossAccepted) && AppliedLog.completeWithoutLog(files.of(record));
       if (!lossAccepted && !isComplete) throw e;
       LOG.warn(
-          "volume {}: {}. A new one begins; {}",
+          "volume {}: {}. Starting a new log; {}",
           record.volume(),
           e.getMessage(),
-          isComplete ? "no write is lost" : "an operator accepted the loss of the newest writes");
+          isComplete
+              ? "no writes were lost"
+              : "an operator accepted the loss of the newest writes");
       files.restartLog(record);
     }
     deleted.watch(record);
@@ -222,15 +223,15 @@ final class LoggedVolumes {
           .filter(newest -> newest.version() > record.version())
           .ifPresent(this::follow);
       troubles.remove(name);
-      LOG.info("volume {} is served at {}", name, uri);
+      LOG.info("serving volume {} at {}", name, uri);
     } catch (IOException e) {
       troubles.report(name, e);
     }
   }
 
   /**
-   * Makes a served volume as large as its record says (rule L9). If the storage created the data
-   * file, it extends the file first. Another data device must already have the size.
+   * Grows a served volume to the size in its record (rule L9). A data file that this server created
+   * is extended first. Any other data device must already be large enough.
    */
   void resize(StorageVolume known, ProtectionRecord record)
       throws RefusedException, IOException, InterruptedException {
@@ -246,13 +247,13 @@ final class LoggedVolumes {
     }
   }
 
-  /** Whether the data device of a logged volume is a file that this storage created. */
+  /** Whether a logged volume's data device is a file that this server created. */
   boolean isOwnData(ProtectionRecord record) throws IOException {
     return record.kind() == VolumeKind.LOGGED
         && record.device().equals(ownPlace(record.volume()).data());
   }
 
-  /** Admits clients. If this fails, closes the volume. */
+  /** Starts accepting clients. Closes the volume if that fails. */
   private String letIn(LoggedVolume volume) throws IOException {
     try {
       return door.open(volume);
@@ -285,10 +286,7 @@ final class LoggedVolumes {
     }
   }
 
-  /**
-   * As {@link #withdraw}, but ignores all errors: the data of the log and the device are not needed
-   * any more.
-   */
+  /** Like {@link #withdraw}, but ignores errors because the log and data are no longer needed. */
   void abandon(String volume) throws InterruptedException {
     try {
       withdraw(volume);
@@ -297,9 +295,9 @@ final class LoggedVolumes {
     }
   }
 
-  /** Called when the reason for which the volume was stopped is gone. */
+  /** Called when the reason for stopping the volume no longer applies. */
   void serveSoon(String volume) {
-    troubles.put(volume, new IOException("it was stopped, and is about to be served again"));
+    troubles.put(volume, new IOException("it was stopped and will be served again shortly"));
   }
 
   /** Applies the settings of the volume's new record, which is already durable. */
@@ -308,13 +306,13 @@ final class LoggedVolumes {
     if (one != null) one.follow(record);
   }
 
-  /** Tries at once to send the waiting log of the volume. */
+  /** Triggers an immediate attempt to send the volume's pending log. */
   void kick(String volume) {
     ServedVolume one = served.get(volume);
     if (one != null) one.sender().kick();
   }
 
-  /** The gid up to which the log was discarded, even if no other server has it. */
+  /** The gid up to which the log was discarded, whether or not another server has that part. */
   Optional<Long> letGoGid(String name) {
     return Optional.ofNullable(served.get(name))
         .flatMap(one -> one.sender().facts())
@@ -330,8 +328,9 @@ final class LoggedVolumes {
     boolean plain = known.record().isPresent() && known.record().get().kind() == VolumeKind.PLAIN;
     throw new RefusedException(
         Refusal.of(
-                notServed(known), plain ? "a plain volume has no log" : "the volume is not served")
-            .attempted("reach the log of " + name)
+                notServed(known),
+                plain ? "a plain volume has no log" : "the volume is not being served")
+            .attempted("access the log of " + name)
             .found(
                 "state %s, %s"
                     .formatted(
@@ -362,15 +361,14 @@ final class LoggedVolumes {
     return one.compared();
   }
 
-  /** The connected clients of the volume, in words for people. */
   List<String> clients(String volume) {
     return door.clients(volume);
   }
 
   /**
-   * Disconnects the clients of a volume and applies the rest of its log. Then the data device has
-   * all acknowledged writes, and the volume is stopped. If this fails, or if the run is cancelled,
-   * the volume is served again.
+   * Disconnects the clients of a volume and applies the rest of its log. Afterwards, the data
+   * device has all acknowledged writes, and the volume is stopped. If this fails, or if the run is
+   * cancelled, the volume is served again.
    *
    * @throws LossNotAcceptedException if acknowledged writes may be lost
    */
@@ -381,10 +379,10 @@ final class LoggedVolumes {
     lock.lockInterruptibly();
     try {
       withdraw(name);
-      VolumeParts its = files.of(record);
-      if (!AppliedLog.isComplete(its)) {
+      VolumeParts parts = files.of(record);
+      if (!AppliedLog.isComplete(parts)) {
         paths.requireForServing(record);
-        AppliedLog.complete(its);
+        AppliedLog.complete(parts);
       }
       operation.checkpoint();
       store.update(name, StorageVolume::stopped);
@@ -414,20 +412,18 @@ final class LoggedVolumes {
     return Optional.ofNullable(served.get(volume)).map(one -> one.facts(clients(volume)));
   }
 
-  /** For all served volumes, by name. */
   Map<String, Reply.LogFacts> allFacts() {
     Map<String, Reply.LogFacts> all = new TreeMap<>();
     served.forEach((name, one) -> all.put(name, one.facts(clients(name))));
     return all;
   }
 
-  /** Measures how fast the logs grow. To be called every few seconds. */
+  /** Measures how fast the logs grow. Call this every few seconds. */
   void sample() {
     long now = parts.time().nanos();
     served.values().forEach(one -> one.sample(now));
   }
 
-  /** The reason why the volume is not served or not backed up. */
   Optional<ReportedProblem> trouble(String volume) {
     boolean isOpening = opening.contains(volume);
     ServedVolume one = served.get(volume);
@@ -444,22 +440,23 @@ final class LoggedVolumes {
           new ReportedProblem(
               ReportedProblem.Kind.DEVICE_FAILS,
               "writes fail: " + one.volume().failure().get().getMessage()));
-    if (history.putBack().isPresent())
+    if (history.rolledBack().isPresent())
       return Optional.of(
-          new ReportedProblem(ReportedProblem.Kind.PUT_BACK, history.putBack().get()));
+          new ReportedProblem(ReportedProblem.Kind.PUT_BACK, history.rolledBack().get()));
     if (history.givenUp().isPresent())
       return Optional.of(
           new ReportedProblem(
               ReportedProblem.Kind.LOG_DISCARDED,
-              "a part of its log was discarded at %s, before an archive had it"
+              "part of its log was discarded at %s, before any archive received it"
                   .formatted(history.givenUp().get().time())));
     return isNoMoreFollowed(volume, one.volume())
         ? Optional.of(
-            new ReportedProblem(ReportedProblem.Kind.NOT_FOLLOWED, "no archive receives its log"))
+            new ReportedProblem(
+                ReportedProblem.Kind.NOT_FOLLOWED, "no archive is receiving its log"))
         : Optional.empty();
   }
 
-  /** Whether an accepted loss has ended the session that an archive follows. */
+  /** Whether an accepted data loss ended the session that was being sent to an archive. */
   private boolean isNoMoreFollowed(String name, LoggedVolume volume) {
     return store.get(name).state() == StorageVolume.State.TARGET
         && volume.history().session().isLocal();

@@ -1,7 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.CutFeed;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -11,6 +9,8 @@ import io.backstay.model.Session;
 import io.backstay.model.Shipping;
 import io.backstay.seam.Gate;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.CutFeed;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Reply;
@@ -26,34 +26,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out whether this storage was restored to an older state, for example from a snapshot of its
- * virtual machine (rule P3). Then a proxy or an archive knows a cut of the volume's log that is
- * newer than all cuts of the storage, or another one with the same gid.
+ * Detects whether this storage server was rolled back to an older state, for example from a
+ * snapshot of its virtual machine (rule P3). After a rollback, a proxy or archive knows a cut of
+ * the volume's log that this server lacks: either a newer cut, or one that differs from this
+ * server's cut with that gid.
  *
- * <p>The proxies and archives are asked before the log is sent, and before each backup. Those that
- * do not answer are asked again. A positive result is recorded durably. Then no data of the volume
- * are sent until a person decides.
+ * <p>The proxies and archives are queried before the log is sent and before each backup.
+ * Unreachable servers are retried. A detected rollback is recorded durably, and none of the
+ * volume's data is sent until an operator decides.
  */
 record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volume) {
   private static final Logger LOG = LoggerFactory.getLogger(OldCopyCheck.class);
 
-  /** Maximum wait for the answer of a server. */
   private static final Duration ANSWER_MAX = Duration.ofSeconds(3);
 
   private static final Duration LOOK = Duration.ofMillis(500);
 
   /**
-   * @param newer the part of this log that others have and the storage lacks, in words
-   * @param isAll whether all proxies and archives have answered
+   * @param newer describes the log that other servers have but this server lacks
+   * @param isAll whether all proxies and archives have replied
    */
   record Heard(Optional<String> newer, boolean isAll) {}
 
   /**
-   * @param archive archive that will get a backup; its answer is required
-   * @throws RefusedException {@code source-old} if this storage was restored to an older state
+   * @param archive the backup's destination, which must respond
+   * @throws RefusedException {@code source-old} if this storage server was rolled back to an older
+   *     state
    */
   void requireNone(String archive) throws RefusedException, IOException, InterruptedException {
-    if (volume.history().putBack().isPresent()) throw refused();
+    if (volume.history().rolledBack().isPresent()) throw refused();
     Session session = volume.history().session();
     Optional<String> newer = ask(session, Set.of(archive)).newer();
     if (newer.isEmpty()) return;
@@ -66,26 +67,29 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
     return new RefusedException(
         Refusal.of(
                 RefusalCode.SOURCE_OLD,
-                "the storage has older data than the backups, as after restoring a snapshot of its machine")
+                "the storage server's data is older than the backups; its host may have been"
+                    + " rolled back to a snapshot")
             .attempted("back up %s from %s".formatted(name, parts.config().name()))
-            .found(volume.history().putBack().orElse("its log was discarded"))
+            .found(volume.history().rolledBack().orElse("the volume's log was discarded"))
             .next(
-                "restore the newest point: backstay restore %1$s --in-place. Or keep what the volume has now: backstay volume accept-loss %1$s, then backstay backup hash %1$s"
+                "restore the newest point: backstay restore %1$s --in-place. Or keep the volume's current data: backstay volume accept-loss %1$s, then backstay backup hash %1$s"
                     .formatted(name)));
   }
 
   /** Records the result durably. From then on, no cuts are made. */
   static void note(LoggedVolume volume, Session session, String found) throws IOException {
     LOG.error(
-        "volume {}: this storage was restored to an older state: {}. The volume is not backed up until you run 'backstay restore {} --in-place' or 'backstay volume accept-loss {}'",
+        "volume {}: this storage server was restored to an older state: {}. The volume is not"
+            + " backed up until you run 'backstay restore {} --in-place' or 'backstay volume"
+            + " accept-loss {}'",
         volume.name(),
         found,
         volume.name(),
         volume.name());
-    volume.feed().putBack(session.number(), found);
+    volume.feed().markRolledBack(session.number(), found);
   }
 
-  /** Asks all proxies and archives, but does not wait for slow answers. */
+  /** Queries all proxies and archives, but does not wait for slow responses. */
   Heard ask(Session session) throws InterruptedException {
     return ask(session, Set.of());
   }
@@ -131,7 +135,7 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
                 ? Optional.of(words(other, cut.get()))
                 : Optional.empty(),
             true);
-      // Only a refusal that can pass means that the answer is still missing.
+      // A transient refusal does not count as a reply; any other refusal does.
       boolean isLater =
           reply instanceof Reply.Refused refused
               && refused.refusal().code().advice() == RefusalCode.Advice.RETRY;
@@ -144,7 +148,7 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
     }
   }
 
-  /** If there are several storages, sessions of other storages do not count (rule R8). */
+  /** Sessions of other storage servers are ignored (rule R8). */
   private boolean isLacking(Cut known) throws IOException {
     CutFeed feed = volume.feed();
     boolean isOwn =
@@ -153,7 +157,7 @@ record OldCopyCheck(RoleParts parts, ProtectionRecord record, LoggedVolume volum
   }
 
   private String words(String other, Cut known) {
-    return "%s has gid %d of %s, which %s does not have"
+    return "%s has gid %d from %s, which %s does not have"
         .formatted(other, known.gid(), known.time(), parts.config().name());
   }
 }

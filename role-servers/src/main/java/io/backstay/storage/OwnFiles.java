@@ -15,21 +15,18 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * The data file and the log file that a storage creates in the volume's directory if no device was
- * given.
- */
+/** The data and log files that a storage server creates when no device is specified. */
 record OwnFiles(Directory directory) {
   private static final String DATA = "data";
   private static final String LOG = "log-device";
   private static final String DAMAGED_LOG = "damaged-log-device";
   private static final String KEPT = "kept-";
 
-  /** For data that an operator deleted. They stay for some days (rule U13). */
+  /** Prefix for data that an operator deleted. Such files are kept for a few days (rule U13). */
   private static final String DELETED = "deleted-";
 
-  /** As {@link #keepData} names them: day, birth and version. */
-  private static final Pattern PUT_ASIDE =
+  /** Matches the names that {@link #keepData} builds from the date, {@code born} and version. */
+  private static final Pattern SET_ASIDE =
       Pattern.compile("(?:kept|deleted)-(\\d{4}-\\d{2}-\\d{2})((?:-\\d+)?)-(\\d+)\\.img");
 
   Reply.OwnPlace place() {
@@ -55,27 +52,28 @@ record OwnFiles(Directory directory) {
   /**
    * Deletes the files of an earlier, failed attempt to create the volume.
    *
-   * @throws RefusedException {@code not-empty} if there are data in them
+   * @throws RefusedException {@code not-empty} if they contain data
    */
   void deleteUnused(String volume) throws RefusedException, IOException {
     if (isWritten())
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_EMPTY, "there are data of an earlier volume with this name")
-              .attempted("make the data file of " + volume)
+          Refusal.of(
+                  RefusalCode.NOT_EMPTY, "data from an earlier volume with this name still exists")
+              .attempted("create the data file of " + volume)
               .found(path(DATA))
-              .next("move that file, or delete it if you no longer need it"));
+              .next("move that file elsewhere, or delete it if you no longer need it"));
     directory.delete(DATA);
     deleteLog();
   }
 
   /**
    * Renames the data file, so that later volumes with the same name do not use it. A file without
-   * data is deleted. A repeated call changes nothing.
+   * data is deleted. Idempotent.
    *
-   * @param record of the volume; its birth distinguishes it from other volumes with the same name,
-   *     and its version from earlier data of the same volume
+   * @param record supplies the {@code born} value and version, which distinguish the file from
+   *     those of other volumes with the same name and from earlier data of this volume
    * @param isDeleted whether {@link ClearedFiles} deletes the file later
-   * @return path of the data; empty if there are none
+   * @return path of the data; empty if there is none
    */
   Optional<String> keepData(ProtectionRecord record, LocalDate today, boolean isDeleted)
       throws IOException {
@@ -84,7 +82,7 @@ record OwnFiles(Directory directory) {
     else directory.delete(DATA);
     directory.sync();
     return directory.list().stream()
-        .filter(name -> PUT_ASIDE.matcher(name).matches() && name.endsWith(end))
+        .filter(name -> SET_ASIDE.matcher(name).matches() && name.endsWith(end))
         .map(this::path)
         .findFirst();
   }
@@ -93,21 +91,20 @@ record OwnFiles(Directory directory) {
     return record.born().map(born -> "-" + born).orElse("");
   }
 
-  /** The newest data that {@link #keepData} has put aside for this volume. */
+  /** The newest data file that {@link #keepData} has preserved for this volume. */
   Optional<String> kept(ProtectionRecord record) throws IOException {
     if (record.born().isEmpty() || hasData()) return Optional.empty();
     return directory.list().stream()
-        .map(PUT_ASIDE::matcher)
+        .map(SET_ASIDE::matcher)
         .filter(name -> name.matches() && name.group(2).equals(born(record)))
         .max(Comparator.comparingLong(name -> Long.parseLong(name.group(3))))
         .map(Matcher::group);
   }
 
-  /** The files that an operator deleted, with the day of that. */
   List<Deleted> deleted() throws IOException {
     return directory.list().stream()
         .filter(name -> name.startsWith(DELETED))
-        .map(PUT_ASIDE::matcher)
+        .map(SET_ASIDE::matcher)
         .filter(Matcher::matches)
         .map(name -> new Deleted(this, name.group(), LocalDate.parse(name.group(1))))
         .toList();
@@ -125,7 +122,7 @@ record OwnFiles(Directory directory) {
     }
   }
 
-  /** The volume uses its kept data again (rule U13). */
+  /** Reinstates the preserved file as the volume's data file (rule U13). */
   void useKept(ProtectionRecord record) throws IOException {
     Optional<String> kept = kept(record);
     if (kept.isEmpty()) return;
@@ -133,7 +130,7 @@ record OwnFiles(Directory directory) {
     directory.sync();
   }
 
-  /** Renames a damaged log, because it may have writes that are nowhere else. */
+  /** Renames a damaged log to preserve it: it may contain writes that exist nowhere else. */
   void keepLog() throws IOException {
     if (directory.has(LOG)) directory.rename(LOG, DAMAGED_LOG);
     directory.sync();

@@ -5,9 +5,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 
 /**
- * Checks if the disk is large enough for the file of a new volume. The file is sparse, so a volume
- * may be larger than the disk. But a size that is many times larger is refused, because it is
- * probably a typing error.
+ * Checks whether the disk is large enough for a new volume's file. The file is sparse, so a volume
+ * may be larger than the disk. A size far beyond the disk's capacity is refused as a probable typo.
  */
 final class OwnRoom {
   private static final int TIMES_MAX = 100;
@@ -25,11 +24,13 @@ final class OwnRoom {
     long counted = Math.max(usableBytes, USABLE_BYTES_LEAST);
     if (sizeBytes / TIMES_MAX <= counted) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.TOO_SMALL, "the storage's disk is much too small for this size")
+        Refusal.of(
+                RefusalCode.TOO_SMALL,
+                "the storage server's disk is much too small for a volume of this size")
             .attempted("make %s with %d bytes".formatted(what, sizeBytes))
             .found(
-                "%d bytes are free; a volume may have at most %d times as many"
+                "%d bytes are free; a volume can be at most %d times the free space"
                     .formatted(usableBytes, TIMES_MAX))
-            .next("give a smaller size, or the path of another device"));
+            .next("specify a smaller size, or the path of another device"));
   }
 }

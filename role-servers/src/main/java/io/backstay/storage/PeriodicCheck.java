@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks every few seconds whether a failed device works again, whether the catalog has a newer
- * record of a volume, and whether deleted data need their space.
+ * Checks every few seconds whether a failed device has recovered, whether the catalog has a newer
+ * record of a volume, and whether deleted data must be purged to free space.
  */
 final class PeriodicCheck {
   private static final Logger LOG = LoggerFactory.getLogger(PeriodicCheck.class);
@@ -46,7 +46,7 @@ final class PeriodicCheck {
   private void untilEnded() {
     try {
       while (!ended.await(EVERY)) {
-        deleted.deleteInTime(); // first, because a volume may wait for this space
+        deleted.deleteInTime(); // do this first, because a volume may be waiting for the space
         for (StorageVolume volume : store.all())
           if (volume.state().isServed()) logged.heal(volume.volume());
         learnRecords();
@@ -63,7 +63,7 @@ final class PeriodicCheck {
       CatalogView view = parts.servers().catalog();
       for (StorageVolume one : all) logged.records(one.volume()).takeNewer(view);
     } catch (IOException e) {
-      LOG.debug("the catalog cannot be asked for newer records: {}", e.getMessage());
+      LOG.debug("cannot query the catalog for newer records: {}", e.getMessage());
     }
   }
 }

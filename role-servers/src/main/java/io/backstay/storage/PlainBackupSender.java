@@ -24,6 +24,7 @@ import io.backstay.volume.RunningOperation;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Comparison;
 import io.backstay.wire.Frame;
+import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -33,12 +34,12 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * One attempt at a backup of a plain volume: of all data, or only of the differences. It continues
- * where the archive's durable data end.
+ * One attempt at a full or incremental backup of a plain volume. The attempt resumes where the
+ * archive's durable data ends.
  *
- * <p>Order: take the change stamp of the source, ask the archive where to continue, read and send
- * the ranges, take the change stamp again. If it differs, there is no point (rule L10). The archive
- * decides when the backup is committed; this storage only records the answer.
+ * <p>Steps: take the source's change stamp, ask the archive where to resume, read and send the
+ * ranges, and take the change stamp again. If the stamps differ, no point is created (rule L10).
+ * The archive decides when the backup is committed; this storage server only records the result.
  */
 final class PlainBackupSender {
   private final RoleParts parts;
@@ -85,7 +86,7 @@ final class PlainBackupSender {
                       .formatted(e.offset(), record.device()))
               .attempted("read %s for the backup of %s".formatted(record.device(), record.volume()))
               .found(e.getMessage())
-              .next("repair the source; the backup then continues by itself"));
+              .next("repair the source; the backup then continues automatically"));
     }
   }
 
@@ -96,7 +97,7 @@ final class PlainBackupSender {
     } catch (CannotFreezeException e) {
       throw new RefusedException(
           Refusal.of(RefusalCode.WRONG_STATE, e.getMessage())
-              .attempted("read %s at one moment".formatted(record.device()))
+              .attempted("read %s at a single point in time".formatted(record.device()))
               .next(e.next()));
     } catch (AccessDeniedException | UnusablePathException e) {
       throw PathRefusal.unlessPassing(e, "read %s for a backup".formatted(record.device()));
@@ -113,11 +114,8 @@ final class PlainBackupSender {
                 operation.entry().epoch(),
                 record.sizeBytes(),
                 source.stamp(),
-                Optional.empty(),
-                compares ? Optional.of(new Comparison(Optional.empty())) : Optional.empty(),
-                Optional.empty(),
-                Optional.empty(),
-                source.time())));
+                new ImageSource.Plain(source.time()),
+                compares ? Optional.of(new Comparison(Optional.empty())) : Optional.empty())));
     Message.ImageResume resume = resume(channel);
     if (resume.committed().isPresent())
       return result(parts, operation, resume.committed().get(), record.sizeBytes());
@@ -138,12 +136,11 @@ final class PlainBackupSender {
     return result(parts, operation, committed, read);
   }
 
-  /** The change stamp of the sent data. Unknown if an earlier process sent them. */
+  /** The change stamp of the data sent. Unknown if an earlier process sent the data. */
   ChangeStamp sent() {
     return sent;
   }
 
-  /** The archive's answer to {@code OpenImage}. */
   static Message.ImageResume resume(Channel channel)
       throws RefusedException, IOException, InterruptedException {
     return switch (channel.receive().message()) {
@@ -151,7 +148,7 @@ final class PlainBackupSender {
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
           throw new IOException(
-              "the archive answered the opening of an image with "
+              "unexpected reply from the archive when opening an image: "
                   + other.getClass().getSimpleName());
     };
   }
@@ -172,9 +169,7 @@ final class PlainBackupSender {
         committed.proof());
   }
 
-  /**
-   * The source, as a frozen copy if possible, and the evidence whether it was written meanwhile.
-   */
+  /** The source, frozen if possible. Provides evidence of any writes during the backup. */
   private static final class Source implements AutoCloseable {
     private final RoleParts parts;
     private final ProtectionRecord record;
@@ -196,7 +191,7 @@ final class PlainBackupSender {
               : parts.devices().openReadOnly(record.device());
     }
 
-    /** Programs that write to a frozen source may continue at once, others after its backup. */
+    /** Writes resume once the source is frozen or, if it cannot be frozen, after the backup. */
     static Source open(RoleParts parts, ProtectionRecord record) throws IOException {
       Devices.Prepared programs = parts.devices().prepare(record.volume());
       boolean isNeeded = false;
@@ -223,8 +218,8 @@ final class PlainBackupSender {
     }
 
     /**
-     * A clone shows one moment, even if clients wrote while it was taken. But two clones show
-     * different moments, so their data must never be combined (rule L10).
+     * A clone is a consistent image, even if clients wrote while it was taken. But each clone gets
+     * a unique stamp, because data from two clones must never be combined (rule L10).
      */
     private static ChangeStamp ofThisClone(RoleParts parts) {
       RandomGenerator random = parts.time().random();
@@ -240,8 +235,8 @@ final class PlainBackupSender {
     }
 
     /**
-     * The whole volume, or only what changed since its last backup. The latter needs an archive
-     * that compares the volume with exactly that point (rule V3).
+     * The ranges to read: the whole volume, or just the changes since the last backup. The latter
+     * requires that the archive use the last backup's point as its base (rule V3).
      */
     RangeSource ranges(Message.ImageResume resume, Optional<StorageVolume.Backup> last) {
       RangeSource all = new LiveSource(device, record.sizeBytes());
@@ -252,9 +247,7 @@ final class PlainBackupSender {
           .orElse(all);
     }
 
-    /**
-     * The evidence whether clients wrote during the read. To be called after all data were read.
-     */
+    /** Evidence of whether clients wrote during the read. Call after all data has been read. */
     Proof prove() throws RefusedException, IOException {
       if (frozen.isPresent())
         return switch (frozen.get().consistency()) {
@@ -268,11 +261,11 @@ final class PlainBackupSender {
         throw new RefusedException(
             Refusal.of(
                     RefusalCode.SOURCE_CHANGED,
-                    "the source was written to while it was read; no point was made")
-                .attempted("backup of %s from %s".formatted(record.volume(), record.device()))
+                    "the source changed while it was being read; no restore point was created")
+                .attempted("back up %s from %s".formatted(record.volume(), record.device()))
                 .found("before: %s, after: %s".formatted(stamp.evidence(), now.evidence()))
                 .next(
-                    "back it up while nothing writes to it, or from a snapshot, or make it a logged volume"));
+                    "stop all writes during the backup, back up from a snapshot, or use a logged volume"));
       }
       return stamp.known() && now.known() ? Proof.UNCHANGED : Proof.UNPROVEN;
     }

@@ -1,11 +1,11 @@
 package io.backstay.storage;
 
-import io.backstay.log.LogHistory;
-import io.backstay.log.LogPosition;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.space.Forecast;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Reply;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
@@ -13,10 +13,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A logged volume that clients can use, with the thread that sends its log.
+ * A logged volume that is being served, and the thread that sends its log.
  *
- * @param compared hashes it while clients use it
- * @param sending the thread of the sender
+ * @param compared hashes the volume while clients use it
+ * @param sending the sender's thread
  */
 record ServedVolume(
     LoggedVolume volume,
@@ -39,21 +39,17 @@ record ServedVolume(
     volume.stop(ending);
   }
 
-  /** Measures how fast the log grows and is released. */
   void sample(long nowNanos) {
     LogPosition position = volume.position();
     forecast.sample(
         position.latest() * LogLayout.LOG_BLOCK, position.oldest() * LogLayout.LOG_BLOCK, nowNanos);
   }
 
-  /** Whether no proxy accepts the log, so that it cannot be released. */
+  /** Whether the log cannot be released because no proxy accepts it. */
   private boolean isStuck() {
     return sender.facts().flatMap(Reply.ShippingFacts::failingSince).isPresent();
   }
 
-  /**
-   * @param clients the connected clients
-   */
   Reply.LogFacts facts(List<String> clients) {
     LogPosition position = volume.position();
     LogHistory history = volume.history();
@@ -78,6 +74,6 @@ record ServedVolume(
         history.session().firstGid(),
         history.givenUp().map(LogHistory.GivenUp::sentUpTo),
         clients,
-        history.putBack());
+        history.rolledBack());
   }
 }

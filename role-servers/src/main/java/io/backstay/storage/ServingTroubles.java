@@ -1,7 +1,7 @@
 package io.backstay.storage;
 
-import io.backstay.log.LogOlderException;
-import io.backstay.log.LossNotAcceptedException;
+import io.backstay.storage.log.LogOlderException;
+import io.backstay.storage.log.LossNotAcceptedException;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.util.Map;
@@ -10,7 +10,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps the reasons why volumes are not served. */
 final class ServingTroubles {
   private static final Logger LOG = LoggerFactory.getLogger(ServingTroubles.class);
 
@@ -20,12 +19,12 @@ final class ServingTroubles {
     found.put(volume, e);
   }
 
-  /** As {@link #put}, and logs the error. If it is the same as before, the line is short. */
+  /** Like {@link #put}, but also logs the error. A repeated error is logged in short form. */
   void report(String volume, IOException e) {
     IOException before = found.put(volume, e);
     boolean isNew = !String.valueOf(e).equals(String.valueOf(before));
-    if (isNew) LOG.error("volume {} is not served", volume, e);
-    else LOG.info("volume {} is still not served: {}", volume, e.getMessage());
+    if (isNew) LOG.error("volume {} is not being served", volume, e);
+    else LOG.info("volume {} is still not being served: {}", volume, e.getMessage());
   }
 
   void remove(String volume) {
@@ -36,9 +35,9 @@ final class ServingTroubles {
     return Optional.ofNullable(found.get(volume));
   }
 
-  /** The reason why a volume is not served. */
   Optional<ReportedProblem> trouble(String volume) {
-    return of(volume).map(e -> new ReportedProblem(kind(e), "it is not served: " + e.getMessage()));
+    return of(volume)
+        .map(e -> new ReportedProblem(kind(e), "it is not being served: " + e.getMessage()));
   }
 
   private static ReportedProblem.Kind kind(IOException e) {
@@ -50,12 +49,11 @@ final class ServingTroubles {
     };
   }
 
-  /** Whether the failure may end without a decision by a person. */
+  /** Whether the failure may clear without an operator's decision. */
   boolean mayHeal(String volume) {
     return of(volume).filter(trouble -> !(trouble instanceof LossNotAcceptedException)).isPresent();
   }
 
-  /** Whether the failure was caused by a full disk. */
   boolean hadNoRoom(String volume) {
     return of(volume).filter(FullDisk::isCauseOf).isPresent();
   }

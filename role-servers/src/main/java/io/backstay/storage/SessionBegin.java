@@ -1,12 +1,12 @@
 package io.backstay.storage;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Session;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -23,28 +23,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes sure that the log of a volume is kept for the archives (rule M2). If the log has no gap,
- * its session continues. Otherwise a new one begins in this order, each step durable before the
+ * Ensures that a volume's log is kept for the archives (rule M2). If the log has no gap, its
+ * session continues. Otherwise, these steps start a new session, and each is durable before the
  * next:
  *
  * <pre>
- *   ask the archives for a session number and a first gid that are greater than all they know
- *   tell them the result: they expect this session
- *   begin the session in the storage's log
+ *   ask the archives for a session number and a first gid higher than any they have seen
+ *   tell the archives to expect this session
+ *   begin the session in the local log
  * </pre>
  *
- * <p>If an archive expects a session that never begins, this does no harm: no diffs of it will
- * arrive.
+ * <p>It is harmless if an archive expects a session that never starts: no diffs will arrive for it.
  */
 final class SessionBegin {
   private static final Logger LOG = LoggerFactory.getLogger(SessionBegin.class);
 
-  /** Number of skipped gids if an archive that may have issued some cannot be asked. */
+  /** Number of gids to skip if an unavailable archive may have issued gids of its own. */
   private static final long UNKNOWN_GIDS = 1L << 32;
 
   /**
-   * The archive has an older record, in which this storage is not the target yet (rules M3, R8), or
-   * it has lost its files.
+   * Refusals that allow an archive to be skipped: the archive has lost its files, or has an older
+   * record in which this storage server is not yet the target (rules M3, R8).
    */
   private static final Set<RefusalCode> MAY_BE_SKIPPED =
       Set.of(RefusalCode.NOT_AUTHORISED, RefusalCode.UNKNOWN_VOLUME);
@@ -64,8 +63,8 @@ final class SessionBegin {
   }
 
   /**
-   * @param archive archive for which the session begins; it must answer
-   * @return the session of the log from now on
+   * @param archive the archive that needs the session; must be reachable
+   * @return the log's session from now on
    */
   Session ensure(LoggedVolume volume, String archive)
       throws RefusedException, IOException, InterruptedException {
@@ -81,12 +80,12 @@ final class SessionBegin {
       Reply.SessionAgreed agreed = ask(one, uuid);
       if (agreed.number() != number || agreed.firstGid() != firstGid)
         throw new IOException(
-            "%s expects session %d from gid %d, the others %d from %d"
+            "%s expects session %d from gid %d, but the others expect session %d from gid %d"
                 .formatted(one, agreed.number(), agreed.firstGid(), number, firstGid));
     }
     Session begun = volume.openSession(number, uuid, firstGid);
     LOG.info(
-        "volume {}: its log is kept for {} from gid {} on, in session {}",
+        "volume {}: keeping its log for {}, starting at gid {} in session {}",
         record.volume(),
         String.join(", ", record.archives()),
         firstGid,
@@ -95,8 +94,8 @@ final class SessionBegin {
   }
 
   /**
-   * Asks all archives. Returns those that answered. The required one is asked first: if it does not
-   * answer, the others are not asked, and do not store a session that never begins.
+   * Queries all archives and returns those that answered. The required archive is queried first: if
+   * it is unreachable, the others are skipped, so they do not store a session that never starts.
    */
   private List<String> askAll(SessionUuid uuid, String archive, boolean knowsGids)
       throws RefusedException, IOException, InterruptedException {
@@ -123,13 +122,11 @@ final class SessionBegin {
   }
 
   private void skip(String archive, boolean knowsGids) {
-    // The archive gets the session with its first diff. Gids are skipped only if this storage has
-    // issued none yet, because the archive may have some that it does not know.
+    // The archive learns of the session from the first diff. Skip gids only if this storage server
+    // has issued none yet, because the archive may then have gids that this server does not know.
     if (!knowsGids) firstGid += UNKNOWN_GIDS;
     LOG.warn(
-        "volume {}: starting a session without {}, which cannot be asked",
-        record.volume(),
-        archive);
+        "volume {}: starting a session without {}, which is unreachable", record.volume(), archive);
   }
 
   private Reply.SessionAgreed ask(String archive, SessionUuid uuid)
@@ -142,7 +139,7 @@ final class SessionBegin {
       case Reply other ->
           throw new RefusedException(
               Refusal.of(RefusalCode.UNSUPPORTED, "the archive does not support sessions")
-                  .attempted("begin a session of %s at %s".formatted(record.volume(), archive))
+                  .attempted("start a session for %s on %s".formatted(record.volume(), archive))
                   .found(other.toString())
                   .next("upgrade " + archive));
     };

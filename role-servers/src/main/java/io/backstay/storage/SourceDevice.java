@@ -15,12 +15,12 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * The file or block device of a volume that is about to be restored in place: the volume's own one,
- * an empty one at its path, or none. Other data are never overwritten.
+ * The file or block device that an in-place restore is about to overwrite. The path must hold the
+ * volume's own device, an empty device, or nothing. Other data is never overwritten.
  */
 record SourceDevice(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged) {
   /**
-   * @throws RefusedException if there is another file or device at the volume's path
+   * @throws RefusedException if the path leads to a file or device that is not the volume's
    */
   void requireOwn(ProtectionRecord record, Optional<Restoring> restoring)
       throws RefusedException, IOException {
@@ -31,33 +31,37 @@ record SourceDevice(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVol
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "the volume's device does not exist")
               .attempted(attempted)
-              .found("nothing at that path")
-              .next("attach a device of at least %d bytes there".formatted(record.sizeBytes())));
+              .found("nothing exists at that path")
+              .next(
+                  "attach a device of at least %d bytes at that path"
+                      .formatted(record.sizeBytes())));
     boolean isEmpty = facts.kind() != DeviceFacts.Kind.BLOCK_DEVICE && facts.sizeBytes() == 0;
     if (isEmpty || isOwnFile) return;
-    boolean isOurs = restoring.filter(its -> its.device().equals(facts.identity())).isPresent();
+    boolean isOurs = restoring.filter(value -> value.device().equals(facts.identity())).isPresent();
     if (!isOurs && !facts.empty() && !logged.paths().isSource(record))
       throw new RefusedException(
-          Refusal.of(RefusalCode.OTHER_SOURCE, "another file or device is in the volume's place")
+          Refusal.of(RefusalCode.OTHER_SOURCE, "a different file or device is at the volume's path")
               .attempted(attempted)
-              .found("it has data, and is not the one that the volume had")
+              .found("it contains data and is not the volume's original device")
               .next(
-                  "attach the volume's own device. To overwrite this one, make it empty first (wipefs -a, or delete the file)"));
+                  "attach the volume's original device. To overwrite the current one instead,"
+                      + " wipe it first (run wipefs -a, or delete the file)"));
     if (facts.sizeBytes() < record.sizeBytes())
       throw new RefusedException(
           Refusal.of(RefusalCode.TOO_SMALL, "the device is smaller than the volume")
               .attempted(attempted)
-              .found("%d bytes, the volume has %d".formatted(facts.sizeBytes(), record.sizeBytes()))
+              .found(
+                  "%d bytes, but the volume needs %d"
+                      .formatted(facts.sizeBytes(), record.sizeBytes()))
               .next("attach a larger device, or delete the file"));
   }
 
   /**
-   * Checks that no other program uses the device, before anything changes. This is only for plain
-   * volumes: the device of a logged volume is open in this process, and is checked when it is
-   * opened for the restore.
+   * Before any change, checks that no other program uses the device. Applies only to plain volumes:
+   * the device of a logged volume is open in this process, and is checked when it is opened for the
+   * restore.
    *
-   * @throws io.backstay.seam.InUseException if another program writes to the device, such as a
-   *     virtual machine
+   * @throws io.backstay.seam.InUseException if another program, such as a VM, writes to the device
    */
   void requireUnused(ProtectionRecord record) throws IOException {
     boolean isThere = parts.devices().examine(record.device()).kind() != DeviceFacts.Kind.ABSENT;
@@ -66,8 +70,8 @@ record SourceDevice(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVol
   }
 
   /**
-   * Creates the file if it is missing, or extends it if it was truncated. Before that, it is
-   * recorded durably that the volume's data are gone, so that the empty file is never served.
+   * Creates the file if it is missing, or extends it if it was truncated. First records durably
+   * that the volume's data is gone, so that the empty file is never served.
    */
   void make(ProtectionRecord record) throws IOException {
     String path = record.device();

@@ -35,16 +35,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Restores a volume in place (rule P12). Each step is durable before the next, and the next process
- * completes what a crash interrupted:
+ * Restores a volume in place (rule P12). Each step is durable before the next, and an interrupted
+ * restore resumes after a restart:
  *
  * <ol>
  *   <li>stop serving the volume; from now on, no backup reads it
- *   <li>make a point of the last writes ({@link FinalPoint}); if no archive follows the log, or
- *       there is none, make a copy ({@link KeptCopy})
- *   <li>the archive says that it holds the wanted point and can read it (rule P11)
+ *   <li>create a point that contains the last writes ({@link FinalPoint}); if there is no log or no
+ *       archive receives it, make a copy ({@link KeptCopy})
+ *   <li>the archive confirms that it holds the requested point and can read it (rule P11)
  *   <li>write the point to the device, and read it back
- *   <li>begin a new log
+ *   <li>start a new log
  *   <li>serve the volume
  * </ol>
  *
@@ -68,9 +68,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     return new GrantUse(parts).use(before, start, RestoreInPlace.COMMAND, "");
   }
 
-  /**
-   * If the storage has lost its metadata, too, the record from the catalog describes the volume.
-   */
+  /** If the server has lost the volume's metadata, recreates it from the catalog's record. */
   private StorageVolume adopted(StorageVolume found, RestoreInPlace work)
       throws RefusedException, IOException {
     String volume = found.volume();
@@ -78,14 +76,15 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
         work.record()
             .orElseThrow(() ->
                 new RefusedException(
-                    Refusal.of(RefusalCode.UNKNOWN_VOLUME, "this storage does not know the volume")
+                    Refusal.of(RefusalCode.UNKNOWN_VOLUME, "this storage server has no such volume")
                         .attempted(attempted(volume))));
     ProtectionRecord record = parts.records().check(signed);
     if (!record.volume().equals(volume) || !record.storage().equals(parts.config().name()))
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "the record is not for this volume on this storage")
+          Refusal.of(
+                  RefusalCode.BAD_INPUT, "the record is for a different volume or storage server")
               .attempted(attempted(volume))
-              .found("a record of %s at %s".formatted(record.volume(), record.storage())));
+              .found("a record for %s on %s".formatted(record.volume(), record.storage())));
     logged.paths().requireFree(record);
     return found.adopted(signed, record);
   }
@@ -120,11 +119,11 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
       Optional<Long> former =
           new FinalPoint(parts, logged)
               .keep(operation, record, work.archive(), restoring(name).isBegun());
-      if (former.isPresent()) change(name, its -> its.keeping(former.get()));
+      if (former.isPresent()) change(name, stored -> stored.keeping(former.get()));
     }
     if (isLost(name, record, work)) {
       Optional<String> copy = new KeptCopy(parts, logged).keep(operation, record);
-      if (copy.isPresent()) change(name, its -> its.copiedTo(copy.get()));
+      if (copy.isPresent()) change(name, stored -> stored.copiedTo(copy.get()));
     }
     Point point = point(operation, work);
     write(operation, work, record, point);
@@ -145,7 +144,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
         () -> logged.serveIfReady(name));
   }
 
-  /** Whether the volume still has its own data and no copy of them exists. */
+  /** Whether the restore would lose data: the volume still has its own data, and no copy exists. */
   private boolean isLost(String name, ProtectionRecord record, RestoreInPlace work)
       throws IOException {
     Restoring known = restoring(name);
@@ -168,11 +167,10 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     store.update(volume, before -> before.with(step.after(before.restoring().orElseThrow())));
   }
 
-  /** The wanted point, as the archive lists it now. */
   private Point point(RunningOperation operation, RestoreInPlace work)
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
-    // A restore that has begun continues with its point, even if there is a newer one.
+    // Once started, a restore does not switch to a newer point.
     Optional<Long> gid = work.gid().or(() -> restoring(volume).gid());
     var list =
         gid.isPresent()
@@ -193,8 +191,8 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
             .attempted(attempted(volume))
             .found(
                 "no %s at %s"
-                    .formatted(gid.map(its -> "gid " + its).orElse("point"), work.archive()))
-            .next("choose another one: backstay point list " + volume));
+                    .formatted(gid.map(number -> "gid " + number).orElse("point"), work.archive()))
+            .next("choose another point: backstay point list " + volume));
   }
 
   private void write(
@@ -205,24 +203,25 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
       throw new RefusedException(
           Refusal.of(RefusalCode.TOO_SMALL, "the point is larger than the volume")
               .attempted("restore %s to gid %d".formatted(record.volume(), point.gid()))
-              .found("%d bytes, the volume has %d".formatted(point.sizeBytes(), sizeBytes)));
+              .found("%d bytes, but the volume needs %d".formatted(point.sizeBytes(), sizeBytes)));
     operation.step("connecting to " + work.archive(), sizeBytes);
     try (BlockDevice device = parts.devices().openAlone(record.device(), Caching.DIRECT);
         Channel channel = parts.dialer().dial(work.archive(), work.archiveAddress())) {
       operation.whenStopped(channel);
       String identity = parts.devices().examine(record.device()).identity();
       Restoring known = restoring(record.volume());
-      boolean goesOn =
+      boolean continues =
           known.gid().equals(Optional.of(point.gid())) && known.device().equals(identity);
-      long from = goesOn ? Math.min(operation.durableUpTo(), point.sizeBytes()) : 0;
+      long from = continues ? Math.min(operation.durableUpTo(), point.sizeBytes()) : 0;
       channel.send(
           Frame.of(
               new Message.OpenPoint(operation.operation(), record.volume(), point.gid(), from)));
       requireHeld(channel, work.archive());
       operation.checkpoint();
-      // From here on, the volume's data are destroyed. The archive holds the point. The former data
-      // are in a point or a copy, unless there was no room or the user did not want it.
-      change(record.volume(), its -> its.writing(point.gid(), identity));
+      // From here on, the volume's data is overwritten. The archive has a hold on the point. The
+      // previous data is saved in a point or a copy, unless there was no space or the user opted
+      // out.
+      change(record.volume(), stored -> stored.writing(point.gid(), identity));
       operation.step("writing gid %d from %s".formatted(point.gid(), work.archive()), sizeBytes);
       operation.beginAt(from);
       ProvenSink sink = new ProvenSink(device, operation);
@@ -255,7 +254,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     return givenUp(before);
   }
 
-  /** After a cancelled restore: the volume is served again, unless its data are gone. */
+  /** Serves the volume again after a cancelled restore, unless the volume's data is gone. */
   StorageVolume givenUp(StorageVolume before) {
     StorageVolume after = before.notRestored();
     if (!after.equals(before) && after.state().isServed()) logged.serveSoon(before.volume());

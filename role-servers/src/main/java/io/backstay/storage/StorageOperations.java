@@ -18,7 +18,6 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Collection;
 
-/** The operations of a storage. {@link #assign} lists them. */
 final class StorageOperations implements OperationRole<StorageVolume> {
   private final RoleParts parts;
   private final AddSource adds;
@@ -92,6 +91,6 @@ final class StorageOperations implements OperationRole<StorageVolume> {
     return new RefusedException(
         Refusal.of(RefusalCode.NEEDS_LOG, "a plain volume has no log")
             .attempted("take a snapshot of " + start.volume())
-            .next("make a full backup, or add it as a logged volume"));
+            .next("run a full backup, or add the volume as a logged volume"));
   }
 }

@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.LogSettings;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -24,6 +23,7 @@ import io.backstay.server.PathUse;
 import io.backstay.server.PermittedPaths;
 import io.backstay.server.RoleParts;
 import io.backstay.server.RoleService;
+import io.backstay.storage.log.LogSettings;
 import io.backstay.target.NoRoomLeft;
 import io.backstay.target.Target;
 import io.backstay.target.TargetOrder;
@@ -51,9 +51,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The storage role. Its main path is a full backup: {@link StorageOperations} admits it, {@link
- * PlainBackupSender} reads the volume and sends it to the archive. A storage also writes restores
- * to files and devices of its node.
+ * The storage role. Its main job is the full backup: {@link StorageOperations} admits the backup,
+ * and {@link PlainBackupSender} reads the volume and sends it to the archive. A storage server also
+ * restores images to files and devices on its host.
  */
 public final class StorageService implements RoleService {
   private final RoleParts parts;
@@ -76,7 +76,7 @@ public final class StorageService implements RoleService {
   }
 
   /**
-   * @param usual default settings for logs, if a volume's record has none
+   * @param usual default log settings, used if a volume's record has none
    */
   public StorageService(
       RoleParts given, SharedMemories memories, VolumeDoor door, LogSettings usual)
@@ -94,19 +94,20 @@ public final class StorageService implements RoleService {
     this.targets = new Targets(parts);
   }
 
-  /** The record with the device and the log of this storage (rule R8). */
+  /** Returns the record with this server's own device and log filled in (rule R8). */
   private ProtectionRecord own(RoleParts parts, Signed signed) throws RefusedException {
     ProtectionRecord record = parts.records().check(signed);
     String self = parts.config().name();
     if (record.storages().contains(self)) return record.at(self);
-    // The source of a plain volume has moved to another storage, and this one is told so.
+    // Accept the record anyway: a plain volume's source has moved to another storage server.
     if (record.kind() == VolumeKind.PLAIN && store.get(record.volume()).record().isPresent())
       return record;
     throw new RefusedException(
         Refusal.of(
-                RefusalCode.VERSION_CONFLICT, "the record is not for this volume on this storage")
-            .attempted("use a record of %s on %s".formatted(record.volume(), self))
-            .found("a record of %s on %s".formatted(record.volume(), record.storages())));
+                RefusalCode.VERSION_CONFLICT,
+                "the record is for a different volume or storage server")
+            .attempted("use a record for %s on %s".formatted(record.volume(), self))
+            .found("a record for %s on %s".formatted(record.volume(), record.storages())));
   }
 
   @Override
@@ -179,7 +180,7 @@ public final class StorageService implements RoleService {
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
-              "a storage does not know " + command.getClass().getSimpleName());
+              "a storage server does not support " + command.getClass().getSimpleName());
     };
   }
 
@@ -217,9 +218,11 @@ public final class StorageService implements RoleService {
         Optional.empty());
   }
 
-  /** While a volume is served, its deleted files still exist, because the storage has them open. */
+  /** Reports deleted files of a served volume. They exist only while the server keeps them open. */
   private Optional<ReportedProblem> deleted(String volume) {
-    return logged.trouble(volume).filter(its -> its.kind() == ReportedProblem.Kind.FILE_DELETED);
+    return logged
+        .trouble(volume)
+        .filter(problem -> problem.kind() == ReportedProblem.Kind.FILE_DELETED);
   }
 
   private Reply.DeviceFound found(Command.ExamineDevice wanted)
@@ -241,15 +244,13 @@ public final class StorageService implements RoleService {
     }
   }
 
-  /**
-   * A file that this storage created to replace a deleted one has the identity of the deleted one.
-   */
+  /** If this server replaced a deleted file, the replacement inherits that file's identity. */
   private SourceIdentity identity(String path) throws IOException {
     Optional<SourceIdentity> known = logged.deleted().known(path);
     return known.isPresent() ? known.get() : SourceIdentity.at(parts.devices(), path);
   }
 
-  /** Whether an unfinished restore in place (rule P12) keeps the volume offline. */
+  /** The problem reported if an unfinished in-place restore (rule P12) keeps the volume offline. */
   private Optional<ReportedProblem> restoring(StorageVolume volume) {
     if (volume.state() != StorageVolume.State.RESTORING) return Optional.empty();
     boolean runs = operations.kindsRunning(volume.volume()).contains(OperationKind.RESTORE_SOURCE);
@@ -257,20 +258,20 @@ public final class StorageService implements RoleService {
         runs
             ? new ReportedProblem(
                 ReportedProblem.Kind.RESTORING,
-                "it is not served while it is being restored in place")
+                "the volume is not served while it is being restored in place")
             : new ReportedProblem(
                 ReportedProblem.Kind.RESTORE_UNFINISHED,
-                "it is not served, because its restore in place was not completed"));
+                "the volume is not being served because its in-place restore did not finish"));
   }
 
-  /** Receives an image that is restored to a path of this node (rule K6). */
+  /** Receives an image and restores it to a path on this host (rule K6). */
   @Override
   public void converse(Channel channel, Message opening)
       throws RefusedException, IOException, InterruptedException {
     if (!(opening instanceof Message.OpenTarget open)) {
       throw new RefusedException(
           RefusalCode.UNSUPPORTED,
-          "a storage does not take a " + opening.getClass().getSimpleName());
+          "a storage server does not accept a " + opening.getClass().getSimpleName());
     }
     Authorisation.require(channel.peer(), "write a restore target", Role.ARCHIVE);
     rights.requireNamed(channel.peer(), open.volume());

@@ -17,9 +17,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The metadata of one volume at a storage.
+ * The metadata of one volume on a storage server.
  *
- * @param signed the newest record that was seen, as the catalog signed it; present unless CLEAR
+ * @param signed the newest record seen, signed by the catalog; present unless the state is CLEAR
  * @param record the content of {@code signed}
  * @param backup the newest backup of a plain volume
  * @param restoring present only in the state RESTORING
@@ -34,15 +34,17 @@ public record StorageVolume(
     Optional<Restoring> restoring)
     implements VolumeMetadata<StorageVolume> {
   /**
-   * @param stamp stamp of the source when it was read. While the source has this stamp, its data
-   *     are those of the point.
+   * @param stamp the source's change stamp at the time of the backup; while the stamp is unchanged,
+   *     the source matches the point
    * @param time time of the point
    */
   record Backup(
       long gid,
       ChangeStamp stamp,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> time) {
-    /** Whether this backup created the point. Another archive, or an old copy, has other points. */
+    /**
+     * Whether this backup created the point. Gids alone are not unique across archives or copies.
+     */
     boolean isAt(Cut point) {
       return gid == point.gid() && time.equals(Optional.of(point.time()));
     }
@@ -53,16 +55,16 @@ public record StorageVolume(
     CLEAR,
     /** A plain volume can be read (rule L10). */
     READY,
-    /** A logged volume is served. No archive follows its log. */
+    /** A logged volume is served, but no archive receives its log. */
     SYNC_READY,
-    /** A logged volume is served, and an archive has an image of it and follows its log. */
+    /** A logged volume is served, and an archive has its image and receives its log. */
     TARGET,
     /** As SYNC_READY, but the volume is not served until it is started. */
     STOPPED,
     /** As TARGET, but the volume is not served until it is started. */
     TARGET_STOPPED,
     /**
-     * A restore in place is running, or was interrupted and not completed yet (rule P12). The
+     * An in-place restore is running, or was interrupted and is still incomplete (rule P12). The
      * volume is not served, and no backup reads it.
      */
     RESTORING;
@@ -73,17 +75,17 @@ public record StorageVolume(
   }
 
   /**
-   * The progress of a restore in place.
+   * The progress of an in-place restore.
    *
    * @param before the state to which the volume returns if nothing was destroyed
-   * @param isBegun whether the device has lost the volume's own data
-   * @param former gid of the point with these data; empty if there is none
-   * @param copy path of a file with these data; empty if there is none
-   * @param gid of the point that is being written; empty before the first write
-   * @param device identity of the written file or device, as in {@link
+   * @param isBegun whether the restore has destroyed the volume's previous data
+   * @param former gid of the point with the previous data; empty if there is none
+   * @param copy path of a file with the previous data; empty if there is none
+   * @param gid the point being written; empty before the first write
+   * @param device identity of the file or device being written, as in {@link
    *     io.backstay.seam.DeviceFacts}
-   * @param whole set when the device has the complete point: the identity of this device; the
-   *     volume is served as soon as its record has the same one
+   * @param whole the device's identity, set once the device has the complete point; the volume is
+   *     served as soon as its record contains this identity
    */
   public record Restoring(
       State before,
@@ -190,7 +192,6 @@ public record StorageVolume(
               new StateTable.Row<>(State.RESTORING, OperationKind.SET_VOLUME, State.RESTORING),
               new StateTable.Row<>(State.RESTORING, OperationKind.CLEAR_VOLUME, State.CLEAR)));
 
-  /** The state table for volumes of this kind. */
   static StateTable<State> table(VolumeKind kind) {
     return switch (kind) {
       case PLAIN -> PLAIN;
@@ -205,7 +206,7 @@ public record StorageVolume(
       throw new IllegalArgumentException("volume %s is %s, %s".formatted(volume, state, restoring));
     if ((state == State.CLEAR) != record.isEmpty() || record.isPresent() != signed.isPresent()) {
       throw new IllegalArgumentException(
-          "volume %s is %s with record %s".formatted(volume, state, record));
+          "volume %s is in state %s with record %s".formatted(volume, state, record));
     }
   }
 
@@ -238,8 +239,8 @@ public record StorageVolume(
   }
 
   /**
-   * Uses this record, unless it is not newer than the current one (rule M3). If it makes this
-   * storage a standby, no archive follows its log any more (rule R8).
+   * Adopts the record if it is newer than the current one (rule M3). If the record makes this
+   * server a standby, the server stops sending its log to the archives (rule R8).
    */
   StorageVolume under(Signed newSigned, ProtectionRecord newRecord, String self) {
     if (record.isEmpty() || record.get().version() >= newRecord.version()) return this;
@@ -267,34 +268,32 @@ public record StorageVolume(
   }
 
   boolean isLogged() {
-    return record.filter(its -> its.kind() == VolumeKind.LOGGED).isPresent();
+    return record
+        .filter(protectionRecord -> protectionRecord.kind() == VolumeKind.LOGGED)
+        .isPresent();
   }
 
-  /** Whether other storages serve the volume, too. */
   boolean hasStandbys() {
-    return record.filter(its -> !its.standbys().isEmpty()).isPresent();
+    return record.filter(protectionRecord -> !protectionRecord.standbys().isEmpty()).isPresent();
   }
 
-  /**
-   * Called when an archive has an image of the volume and follows its log. A standby stays as it
-   * is.
-   */
+  /** Called when an archive has the volume's image and receives its log. Ignored on a standby. */
   StorageVolume followed(String self) {
-    return record.filter(its -> its.sendsLog(self)).isPresent() ? in(State.TARGET) : this;
+    return record.filter(protectionRecord -> protectionRecord.sendsLog(self)).isPresent()
+        ? in(State.TARGET)
+        : this;
   }
 
-  /** After a backup of a plain volume whose stamp did not change during the backup. */
+  /** Records a backup of a plain volume whose change stamp did not change during the backup. */
   StorageVolume backedUp(long gid, ChangeStamp stamp, Instant time) {
     Backup newest = new Backup(gid, stamp, Optional.of(time));
     return new StorageVolume(volume, state, signed, record, ledger, Optional.of(newest), restoring);
   }
 
-  /** Changes the state, if the table allows it. */
   StorageVolume in(State newState) {
     return new StorageVolume(volume, newState, signed, record, ledger, backup, Optional.empty());
   }
 
-  /** The state in which the volume is not served. */
   StorageVolume stopped() {
     return switch (state) {
       case SYNC_READY -> in(State.STOPPED);
@@ -303,32 +302,31 @@ public record StorageVolume(
     };
   }
 
-  // ---- restore in place (rule P12)
+  // ---- in-place restore (rule P12)
 
-  /** From now on, the volume is not served and not read. */
+  /** Takes the volume offline: it is no longer served or read. */
   StorageVolume withdrawn() {
     return state == State.RESTORING ? this : with(Restoring.from(state));
   }
 
   /**
-   * For a storage that had lost its metadata: the volume's data are gone, too, so it is not served
-   * before the restore is complete.
+   * Used when the server has lost its metadata. The volume's data is lost too, so the volume is not
+   * served until the restore completes.
    */
   StorageVolume adopted(Signed newSigned, ProtectionRecord newRecord) {
     StorageVolume known = ready(newSigned, newRecord);
     return known.with(Restoring.from(known.state()).begun());
   }
 
-  /** As {@link #withdrawn()}, with this progress. */
   StorageVolume with(Restoring now) {
     return new StorageVolume(
         volume, State.RESTORING, signed, record, ledger, backup, Optional.of(now));
   }
 
   /**
-   * Called when the device has all data of the point.
+   * Called when the device has all of the point's data.
    *
-   * @param other identity of the device, if the record has another one
+   * @param other the device's identity, if it differs from the one in the record
    */
   StorageVolume restored(Optional<SourceIdentity> other) {
     return other.isEmpty() ? restored() : with(restoring.orElseThrow().whole(other.get()));
@@ -338,7 +336,7 @@ public record StorageVolume(
     return in(record.orElseThrow().kind() == VolumeKind.LOGGED ? State.SYNC_READY : State.READY);
   }
 
-  /** Called when the restore was cancelled: the former state, unless the volume's data are gone. */
+  /** After a cancelled restore, returns to the previous state unless data was destroyed. */
   StorageVolume notRestored() {
     return restoring.isEmpty() || restoring.get().isBegun() ? this : in(restoring.get().before());
   }

@@ -4,6 +4,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.VolumeStore;
@@ -14,28 +15,17 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The record of a volume, as stored at this storage (rule M3). */
-final class StoredRecords {
+/**
+ * The record of a volume, as stored on this storage server (rule M3).
+ *
+ * @param taken receives each new record once it is durable
+ */
+record StoredRecords(
+    String volume,
+    VolumeStore<StorageVolume> store,
+    RoleParts parts,
+    Consumer<ProtectionRecord> taken) {
   private static final Logger LOG = LoggerFactory.getLogger(StoredRecords.class);
-
-  private final String volume;
-  private final VolumeStore<StorageVolume> store;
-  private final RoleParts parts;
-  private final Consumer<ProtectionRecord> taken;
-
-  /**
-   * @param taken gets a new record after it is durable
-   */
-  StoredRecords(
-      String volume,
-      VolumeStore<StorageVolume> store,
-      RoleParts parts,
-      Consumer<ProtectionRecord> taken) {
-    this.taken = taken;
-    this.volume = volume;
-    this.store = store;
-    this.parts = parts;
-  }
 
   Optional<Signed> signed() {
     return store.get(volume).signed();
@@ -45,15 +35,15 @@ final class StoredRecords {
     return store.get(volume).record();
   }
 
-  /** Whether the log of this storage goes to the archives. Otherwise it is a standby (rule R8). */
+  /** Whether this server sends its log to the archives. If not, it is a standby (rule R8). */
   boolean sendsLog() {
-    return record().filter(its -> its.sendsLog(parts.config().name())).isPresent();
+    return record().filter(record -> record.sendsLog(parts.config().name())).isPresent();
   }
 
   /**
-   * Uses a newer record from the catalog. The run that wrote it may have ended before it told this
-   * storage: another storage may be the target now (rule R8), or another archive may get the log
-   * (rule R5). A change of size or device is left to its run (rule L9).
+   * Adopts a newer record from the catalog. The run that wrote the record may have finished without
+   * notifying this server: another storage server may now be the target (rule R8), or another
+   * archive may receive the log (rule R5). Changes of size or device are left to the run (rule L9).
    */
   void takeNewer(CatalogView view) throws IOException {
     ProtectionRecord newest = view.volumes().get(volume);
@@ -78,31 +68,39 @@ final class StoredRecords {
         || known.at(self).device().equals(newest.at(self).device());
   }
 
-  /** Asks the catalog if the volume has standbys, because another storage may be the target now. */
+  /** If the volume has standbys, asks the catalog whether the target has changed. */
   void refresh() throws InterruptedException {
     if (!store.get(volume).hasStandbys()) return;
     try {
       takeNewer(parts.servers().catalog());
     } catch (IOException e) {
-      LOG.debug("volume {}: the catalog cannot be asked: {}", volume, e.getMessage());
+      LOG.debug("volume {}: cannot query the catalog: {}", volume, e.getMessage());
     }
   }
 
   void take(Signed newer) throws RefusedException, IOException {
     ProtectionRecord record = parts.records().check(newer);
     if (!record.volume().equals(volume))
-      throw new IOException("a record of %s instead of %s".formatted(record.volume(), volume));
+      throw new IOException(
+          "received a record for %s instead of %s".formatted(record.volume(), volume));
     if (record().filter(one -> one.isSucceededBy(record)).isPresent())
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "this storage has an earlier volume with this name")
+          Refusal.of(
+                  RefusalCode.WRONG_STATE,
+                  "this storage server has an earlier volume with the same name")
               .attempted("send the log of " + volume)
               .found(
-                  "it was cleared while this storage was offline, or the storage was restored to an older state")
-              .next("restore a newer copy of the storage's directory, or clear the volume"));
+                  "the volume was cleared while this server was offline, or the server was"
+                      + " restored to an older state")
+              .next("restore a newer copy of the storage server's directory, or clear the volume"));
     store
         .update(volume, before -> before.under(newer, record, parts.config().name()))
         .record()
         .ifPresent(taken);
-    LOG.info("volume {}: now uses version {} of its record", volume, record.version());
+    LOG.info("volume {}: now using version {} of its record", volume, record.version());
+  }
+
+  Shipping shipping() {
+    return record().flatMap(ProtectionRecord::shipping).orElse(Shipping.NONE);
   }
 }

@@ -5,16 +5,16 @@ import java.util.ArrayDeque;
 import java.util.Optional;
 
 /**
- * The cuts of one session that a proxy has stored, but not all archives yet. While an archive is
- * down, only evenly spaced ones and the newest are remembered (rule G1). The storage then releases
- * its log in larger steps, but never earlier. Not thread-safe.
+ * The cuts of one session that have reached a proxy but not yet all archives. While an archive is
+ * down, only evenly spaced cuts and the newest one are remembered (rule G1). The storage server
+ * then releases its log in larger steps, but never too early. Not thread-safe.
  */
 final class UnarchivedCuts {
   static final int MAX = 256;
 
   private final ArrayDeque<Cut> cuts = new ArrayDeque<>();
 
-  /** The cuts whose gids are a multiple of this are remembered. */
+  /** Only cuts whose gid is a multiple of this number are remembered. */
   private long stride = 1;
 
   void add(Cut cut) {

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies a newer record to a volume. It may contain more changes than one command asked for,
- * because the catalog may be several versions ahead.
+ * Applies a newer record to a volume. The record may contain more changes than one command asked
+ * for, because the catalog may be several versions ahead.
  *
  * @param result creates the result of the operation
  */
@@ -47,7 +47,7 @@ record UpdateSource<W extends Work.NewRecord>(
     return before;
   }
 
-  /** Another storage reads the source of this plain volume now. Its file here stays as it is. */
+  /** Whether another server now reads this plain volume's source. The local file is left as is. */
   private boolean isMovedAway(ProtectionRecord next) {
     return next.kind() == VolumeKind.PLAIN && !next.storage().equals(parts.config().name());
   }
@@ -82,8 +82,8 @@ record UpdateSource<W extends Work.NewRecord>(
       return new Conclusion<>(result.apply(next), StorageVolume::clear, () -> release(known));
     logged.paths().requirePermitted(next);
     logged.paths().take(next);
-    // The record may have arrived earlier, together with the log, without a change of the size
-    // (rule M3).
+    // The record may already have been adopted during a log transfer, which does not resize the
+    // volume (rule M3).
     long served = logged.sizeBytes(known.volume()).orElse(known.sizeBytes());
     if (next.kind() == VolumeKind.LOGGED && next.sizeBytes() != served) resize(volume, next);
     return new Conclusion<>(

@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.LossNotAcceptedException;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -10,6 +9,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.LossNotAcceptedException;
 import io.backstay.volume.GrantUse;
 import io.backstay.volume.OperationRole.Conclusion;
 import io.backstay.volume.RunningOperation;
@@ -25,35 +25,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes a volume from this storage. The data in the volume stay; if the user asked to delete
- * them, for some days (rule U13). Each step is durable before the next, and the next process
- * completes what a crash interrupted:
+ * Removes a volume from this storage server. The data is kept; if the user asked to delete it, it
+ * is purged after a few days (rule U13). Each step is durable before the next, and an interrupted
+ * removal resumes after a restart:
  *
  * <ol>
  *   <li>apply the whole log, then stop serving the volume
- *   <li>rename a data file that the storage created, so that a new volume cannot use it
+ *   <li>rename the data file if the server created it, so that a new volume cannot use it
  *   <li>delete the log
- *   <li>remove the volume from the metadata; the result contains the path of its data
+ *   <li>remove the volume from the metadata; the result contains the path of the volume's data
  * </ol>
  */
-final class VolumeClear implements Task<StorageVolume, Work.ClearVolume> {
+record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged)
+    implements Task<StorageVolume, Work.ClearVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeClear.class);
-
-  private final RoleParts parts;
-  private final VolumeStore<StorageVolume> store;
-  private final LoggedVolumes logged;
-
-  VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged) {
-    this.parts = parts;
-    this.store = store;
-    this.logged = logged;
-  }
 
   @Override
   public StorageVolume admit(StorageVolume before, Command.Start start, Work.ClearVolume clear)
       throws RefusedException {
     requireNoClients(before.volume());
-    // A failed 'volume add' removes only its own changes and no data, so it needs no grant.
+    // Rolling back a failed 'volume add' needs no grant: it undoes only that command's changes and
+    // deletes no data.
     boolean isUndo = clear.grant().isEmpty() && !clear.deleteData() && wasAddedBy(before, start);
     return isUndo ? before : new GrantUse(parts).use(before, start, clear);
   }
@@ -90,16 +82,17 @@ final class VolumeClear implements Task<StorageVolume, Work.ClearVolume> {
     }
   }
 
-  /** Removes the log. Returns the path of the volume's data; empty if there are none. */
+  /** Removes the log. Returns the path of the volume's data; empty if there is none. */
   private Optional<String> withoutLog(
       RunningOperation operation, ProtectionRecord record, Work.ClearVolume clear)
       throws RefusedException, IOException, InterruptedException {
     requireNoClients(record.volume());
     OwnFiles files = new OwnFiles(store.directory(record.volume()));
     boolean isOwn = logged.isOwnData(record);
-    // After an incomplete restore, the log does not belong to the data any more (rule P12).
+    // After an incomplete restore, the log no longer matches the data (rule P12).
     boolean isInPart = store.get(record.volume()).state() == StorageVolume.State.RESTORING;
-    // Without data, an earlier attempt has already completed and removed them.
+    // If the data file is missing, an earlier attempt already applied the log and moved or deleted
+    // the file.
     if (isInPart) abandon(record.volume());
     else if (!isOwn || files.hasData()) complete(record, operation, clear.deleteData());
     LocalDate today = LocalDate.ofInstant(parts.holdClock().now(), ZoneOffset.UTC);
@@ -123,13 +116,16 @@ final class VolumeClear implements Task<StorageVolume, Work.ClearVolume> {
       logged.complete(record, operation);
     } catch (IOException e) {
       if (mayLackTheNewest) {
-        LOG.warn("{}: its deleted data lack the newest writes: {}", volume, e.getMessage());
+        LOG.warn(
+            "{}: the data kept from the cleared volume is missing the newest writes: {}",
+            volume,
+            e.getMessage());
         abandon(volume);
         return;
       }
       if (!(e instanceof LossNotAcceptedException)) throw e;
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the volume's data cannot be completed")
+          Refusal.of(RefusalCode.WRONG_STATE, "the volume's newest writes cannot be recovered")
               .attempted("clear " + volume)
               .found(e.getMessage())
               .next(

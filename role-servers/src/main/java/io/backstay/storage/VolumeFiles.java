@@ -1,10 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
-import io.backstay.log.LogRestart;
-import io.backstay.log.LogSettings;
-import io.backstay.log.LoggedVolume;
-import io.backstay.log.VolumeParts;
 import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
@@ -13,29 +8,19 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Devices.Caching;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.AppliedLog;
+import io.backstay.storage.log.LogRestart;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.VolumeParts;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 import java.util.Optional;
 
 /** Creates the files and devices of logged volumes, and deletes their logs. */
-final class VolumeFiles {
-
-  private final RoleParts parts;
-  private final SharedMemories memories;
-  private final VolumeStore<StorageVolume> store;
-  private final LogSettings usual;
-
-  VolumeFiles(
-      RoleParts parts,
-      SharedMemories memories,
-      VolumeStore<StorageVolume> store,
-      LogSettings usual) {
-    this.parts = parts;
-    this.memories = memories;
-    this.store = store;
-    this.usual = usual;
-  }
+record VolumeFiles(
+    RoleParts parts, SharedMemories memories, VolumeStore<StorageVolume> store, LogSettings usual) {
 
   VolumeParts of(ProtectionRecord record) throws IOException {
     if (record.kind() != VolumeKind.LOGGED)
@@ -58,10 +43,7 @@ final class VolumeFiles {
             usual.cutBytes()));
   }
 
-  /**
-   * Creates the data device and the log. May be repeated after a failure: the volume is not served
-   * before this is complete.
-   */
+  /** Creates the data device and log. Safe to retry, because the volume is not served yet. */
   void make(ProtectionRecord record) throws RefusedException, IOException {
     new OwnFiles(store.directory(record.volume())).deleteUnused(record.volume());
     createMissing(record.device(), record.sizeBytes());
@@ -69,17 +51,17 @@ final class VolumeFiles {
   }
 
   /**
-   * Creates the log for existing data. May be repeated, too.
+   * Creates the log for existing data. Safe to retry.
    *
-   * @param lacking the data that archives have and this device lacks, in words; then there are no
-   *     backups until a person decides (rule P3)
+   * @param lacking describes archived data that this device lacks; unless it is empty, backups are
+   *     suspended until an operator decides (rule P3)
    */
   void makeLog(ProtectionRecord record, Optional<String> lacking) throws IOException {
     LogPlan plan = record.log().orElseThrow();
     AppliedLog.delete(of(record));
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
-    // Check that no mount, volume group or virtual machine uses the data device. For the log
-    // device, the format does this check.
+    // Check that no mount, volume group or virtual machine uses the data device. The log device is
+    // checked when it is formatted.
     parts.devices().openAlone(record.device(), Caching.DIRECT).close();
     if (lacking.isEmpty()) LoggedVolume.format(of(record), record.sizeBytes());
     else LoggedVolume.formatOld(of(record), record.sizeBytes(), lacking.get());
@@ -94,8 +76,8 @@ final class VolumeFiles {
   }
 
   /**
-   * Creates a new log for the data of a point, because the old log does not belong to them (rule
-   * P12), or is lost. A damaged file stays beside the new one.
+   * Creates a new log after a restore, because the old log is lost or does not match the restored
+   * data (rule P12). A damaged log file is kept next to the new one.
    */
   void restartLog(ProtectionRecord record) throws IOException {
     LogPlan plan = record.log().orElseThrow();
@@ -105,7 +87,6 @@ final class VolumeFiles {
     LogRestart.begin(of(record), record.sizeBytes());
   }
 
-  /** Deletes the log of a volume that is not served any more. */
   void deleteLog(ProtectionRecord record) throws IOException {
     new OwnFiles(store.directory(record.volume())).deleteLog();
     AppliedLog.delete(of(record));

@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.log.AppliedLog;
 import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -14,6 +13,7 @@ import io.backstay.seam.SourceIdentity;
 import io.backstay.server.PathUse;
 import io.backstay.server.PermittedPaths;
 import io.backstay.server.RoleParts;
+import io.backstay.storage.log.AppliedLog;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -23,21 +23,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Registers the files and block devices of the volumes, so that nothing else uses them. Also checks
- * that a path still leads to the device with which the volume was added.
+ * Registers the volumes' files and block devices, so that nothing else uses them. Also checks that
+ * each path still refers to the volume's original device.
  */
-final class VolumePaths {
+record VolumePaths(RoleParts parts, LoggedVolumes logged) {
   private static final Logger LOG = LoggerFactory.getLogger(VolumePaths.class);
 
-  private final RoleParts parts;
-  private final LoggedVolumes logged;
-
-  VolumePaths(RoleParts parts, LoggedVolumes logged) {
-    this.parts = parts;
-    this.logged = logged;
-  }
-
-  /** The paths outside of the storage's own directory, which is already registered. */
+  /** The volume's paths, except those in the server's own (already registered) directory. */
   List<PathUse> uses(ProtectionRecord record) throws IOException {
     String volume = record.volume();
     if (record.kind() == VolumeKind.PLAIN)
@@ -59,13 +51,15 @@ final class VolumePaths {
     for (PathUse use : uses) parts.uses().requireFree(use);
     if (uses.size() == 2 && uses.get(0).path().equals(uses.get(1).path()))
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "data and log of a volume must be on different devices")
-              .attempted("keep both of %s at %s".formatted(record.volume(), record.device()))
-              .next("give another path for the log, or none"));
+          Refusal.of(RefusalCode.BAD_INPUT, "a volume's data and log must be on different devices")
+              .attempted(
+                  "store both the data and the log of %s at %s"
+                      .formatted(record.volume(), record.device()))
+              .next("specify a different path for the log, or omit the log path"));
   }
 
   /**
-   * Before they are {@link #take taken}.
+   * Call before the paths are {@link #take taken}.
    *
    * @throws RefusedException {@code path-not-approved}
    */
@@ -75,7 +69,7 @@ final class VolumePaths {
   }
 
   /**
-   * Registers the paths durably until {@link #end}. To be called before anything is written there.
+   * Registers the paths durably until {@link #end}. Call before writing to them.
    *
    * @throws RefusedException {@code in-use}
    */
@@ -87,20 +81,17 @@ final class VolumePaths {
     for (PathUse use : uses(record)) parts.uses().end(use);
   }
 
-  /**
-   * Ends the use of paths that are not in the volume's new record. After a failure, the next start
-   * tries again.
-   */
+  /** Releases paths not in the volume's new record. A failure is retried at the next startup. */
   void endFormer(ProtectionRecord before, ProtectionRecord now) {
     end(before, Optional.of(now));
   }
 
-  /** Ends the use of paths from a record that is not used, because the operation failed. */
+  /** Releases the paths that a failed operation registered for its new record. */
   void giveUp(Signed wanted, Optional<ProtectionRecord> kept) {
     try {
       end(parts.records().check(wanted), kept);
     } catch (RefusedException e) {
-      LOG.debug("no path was registered for it: {}", e.toString());
+      LOG.debug("no path was registered for the record: {}", e.toString());
     }
   }
 
@@ -130,7 +121,7 @@ final class VolumePaths {
           refusal.get().attempted("use %2$s for %1$s".formatted(record.volume(), record.device())));
   }
 
-  /** The reason why the file or device at the path is not the volume's source. Empty if it is. */
+  /** Explains why the path does not refer to the volume's source. Empty if it does. */
   Optional<Refusal> whatIsWrong(ProtectionRecord record) throws IOException {
     String volume = record.volume();
     String device = record.device();
@@ -140,58 +131,64 @@ final class VolumePaths {
     if (facts.kind() == DeviceFacts.Kind.ABSENT || isDetached)
       return Optional.of(
           gone(record)
-              .found(isDetached ? "a device without a disk at that path" : "nothing at that path"));
+              .found(
+                  isDetached
+                      ? "the device at that path has no disk attached"
+                      : "nothing exists at that path"));
     if (!isSource(record))
       return Optional.of(
           Refusal.of(
                   RefusalCode.OTHER_SOURCE,
-                  "%s is not the file or device of this volume".formatted(device))
+                  "%s is not this volume's file or device".formatted(device))
               .found(
                   "%s, expected %s"
                       .formatted(SourceIdentity.at(parts.devices(), device), record.source()))
               .next(
-                  "attach the right one; if this is the right one: backstay volume set %s --device %s"
+                  "attach the correct device; if this device is correct, run: backstay volume set %s --device %s"
                       .formatted(volume, device)));
     if (record.kind() == VolumeKind.LOGGED || facts.sizeBytes() == record.sizeBytes())
       return Optional.empty();
     return Optional.of(
         otherSize(record, facts)
-            .found("%d bytes, the volume has %d".formatted(facts.sizeBytes(), record.sizeBytes())));
+            .found(
+                "%d bytes, but the volume needs %d"
+                    .formatted(facts.sizeBytes(), record.sizeBytes())));
   }
 
   private Refusal gone(ProtectionRecord record) throws IOException {
     String volume = record.volume();
     if (logged.isOwnData(record))
       return Refusal.of(
-              RefusalCode.NOT_FOUND, "its data file %s is gone".formatted(record.device()))
+              RefusalCode.NOT_FOUND,
+              "the volume's data file %s is missing".formatted(record.device()))
           .next("run: backstay restore %s --in-place".formatted(volume));
     String what = record.source().isFile() ? "file" : "disk";
     return Refusal.of(RefusalCode.NOT_FOUND, "the %s %s is gone".formatted(what, record.device()))
         .next(
-            "attach it again; if its path has changed: backstay volume set %s --device PATH"
+            "reattach it; if its path has changed, run: backstay volume set %s --device PATH"
                 .formatted(volume));
   }
 
   private static Refusal otherSize(ProtectionRecord record, DeviceFacts facts) {
     String volume = record.volume();
     if (facts.sizeBytes() < record.sizeBytes())
-      return Refusal.of(RefusalCode.SOURCE_SHORTER, "the source is shorter than the volume")
+      return Refusal.of(RefusalCode.SOURCE_SHORTER, "the source is smaller than the volume")
           .next(
-              "restore the source to its full size; if it is shorter on purpose, add it under another name: the points of %s stay"
+              "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
                   .formatted(volume));
     if (facts.kind() != DeviceFacts.Kind.FILE)
-      return Refusal.of(RefusalCode.SOURCE_LONGER, "the source is longer than the volume")
+      return Refusal.of(RefusalCode.SOURCE_LONGER, "the source is larger than the volume")
           .next("backstay volume resize %s --size %d".formatted(volume, facts.sizeBytes()));
     return facts.sizeBytes() % SizeChange.SECTOR_BYTES == 0
         ? Refusal.of(RefusalCode.SOURCE_GREW, "the source has grown")
-            .next("the next backup follows it: backstay backup hash " + volume)
-        : Refusal.of(RefusalCode.SOURCE_LONGER, "the source does not end with a whole sector")
+            .next("the next backup picks up the new size: backstay backup hash " + volume)
+        : Refusal.of(RefusalCode.SOURCE_LONGER, "the source does not end on a sector boundary")
             .next(
-                "extend it with zeroes: truncate -s %%%d %s"
+                "pad the file with zeroes: truncate -s %%%d %s"
                     .formatted(SizeChange.SECTOR_BYTES, record.device()));
   }
 
-  /** As {@link #whatIsWrong}, for the diagnosis. */
+  /** Like {@link #whatIsWrong}, for diagnostics. */
   Optional<ReportedProblem> trouble(ProtectionRecord record) {
     try {
       return whatIsWrong(record)
@@ -226,9 +223,11 @@ final class VolumePaths {
   }
 
   /**
-   * Checks the devices of a logged volume before it is opened, which writes to them.
+   * Checks a logged volume's devices before the volume is opened, because opening the volume writes
+   * to them.
    *
-   * @throws IOException if another program uses them, or if there is another file or device
+   * @throws IOException if another program uses them, or if a path no longer refers to the recorded
+   *     file or device
    */
   void requireForServing(ProtectionRecord record) throws IOException {
     for (PathUse use : uses(record)) {
@@ -243,10 +242,11 @@ final class VolumePaths {
     String log = record.log().get().path();
     DeviceFacts facts = parts.devices().examine(log);
     if (facts.kind() == DeviceFacts.Kind.ABSENT)
-      throw new LogGoneException("its log %s does not exist".formatted(log));
-    // A device with other data may be another disk, on which no log may begin.
+      throw new LogGoneException("the volume's log %s does not exist".formatted(log));
+    // A device that contains other data may be the wrong disk, so never create a log on it.
     boolean isForThis = facts.empty() || log.equals(logged.ownPlace(record.volume()).log());
     if (isForThis && !AppliedLog.isThere(logged.files().of(record)))
-      throw new LogGoneException("%s is damaged: it has no whole log".formatted(log));
+      throw new LogGoneException(
+          "%s is damaged: it does not contain a complete log".formatted(log));
   }
 }

@@ -1,15 +1,20 @@
 package io.backstay.storage;
 
-import io.backstay.log.CutFeed;
-import io.backstay.log.LogExtract;
 import io.backstay.model.Cut;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.ReleaseOn;
 import io.backstay.model.Session;
 import io.backstay.model.Signed;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
+import io.backstay.server.RoleParts;
+import io.backstay.storage.log.CutFeed;
+import io.backstay.storage.log.LogExtract;
+import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.transfer.Pace;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
@@ -27,30 +32,43 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Condition;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** The storage's side of the messages that {@link Message.OpenWlog} describes. */
+/** The storage server's side of the protocol described in {@link Message.OpenWlog}. */
 final class WlogConversation {
-  /** Maximum number of intervals in transfer. Each has at most 32 MiB and one pack. */
+  private static final Logger LOG = LoggerFactory.getLogger(WlogConversation.class);
+
+  /** Maximum number of intervals in flight. Each is at most 32 MiB plus one pack. */
   private static final int IN_FLIGHT = 4;
 
   private static final Duration LOOK = Duration.ofSeconds(1);
 
-  /** Interval for attempts to return to a preferred proxy (rule X1). */
+  /** How often to try switching back to a preferred proxy (rule X1). */
   private static final Duration RETURN_EVERY = Duration.ofSeconds(10);
 
-  /** Interval for reports that the volume is idle (rule M4). */
+  /** How often to report that the volume is idle (rule M4). */
   private static final Duration IDLE_EVERY = Duration.ofSeconds(5);
 
-  /**
-   * While the transfer waits for a burst of writes, it checks this often whether the burst has
-   * ended.
-   */
+  /** How often a paused transfer checks whether the write burst is over. */
   private static final Duration YIELD = Duration.ofMillis(2);
 
-  /** Maximum delay of an interval by such waits. */
+  /** Maximum time for which write bursts may delay an interval. */
   private static final Duration YIELD_MOST = Duration.ofSeconds(1);
 
-  private final WlogSender sender;
+  /** State shared by all conversations of one sender. */
+  record Context(
+      RoleParts parts,
+      StoredRecords records,
+      LoggedVolume log,
+      BufferPool buffers,
+      WlogState state,
+      SessionCheck check) {}
+
+  private final Context context;
+  private final StoredRecords records;
+  private final LoggedVolume log;
+  private final WlogState state;
   private final Channel channel;
   private final LogExtract extract;
   private final Session session;
@@ -70,77 +88,86 @@ final class WlogConversation {
   private long yieldUntil;
 
   /**
-   * @param from begin of the first interval
+   * @param from start of the first interval
    */
   WlogConversation(
-      WlogSender sender, Channel channel, LogExtract extract, Session session, Cut from) {
-    this.sender = sender;
+      Context context, Channel channel, LogExtract extract, Session session, Cut from) {
+    this.context = context;
+    this.records = context.records();
+    this.log = context.log();
+    this.state = context.state();
     this.channel = channel;
     this.extract = extract;
     this.session = session;
     this.last = from;
-    this.feed = sender.feed();
-    this.time = sender.parts().time();
-    this.pace = sender.pace();
+    this.feed = log.feed();
+    this.time = context.parts().time();
+    this.pace = new Pace(time, () -> isLogHalfFull() ? 0 : records.shipping().bytesPerSecondMax());
   }
 
-  /** Both sides keep the newer one of their two records (rule M3). */
+  /** Exchanges records; both sides keep the newer one (rule M3). */
   void open() throws RefusedException, IOException, InterruptedException {
-    recordVersion = sender.recordVersion();
-    Signed record =
-        sender.records().signed().orElseThrow(() -> new IOException("the volume has no record"));
+    recordVersion = currentRecordVersion();
+    Signed record = records.signed().orElseThrow(() -> new IOException("the volume has no record"));
     channel.send(
         Frame.of(new Message.OpenWlog(record, session, extract.salt(), LogLayout.LOG_BLOCK)));
     switch (channel.receive().message()) {
       case Message.WlogReady(Optional<Signed> newer) -> {
-        if (newer.isPresent()) sender.records().take(newer.get());
+        if (newer.isPresent()) records.take(newer.get());
       }
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
-          throw new IOException("the opening of a log was answered with " + other.words());
+          throw new IOException("unexpected reply when opening a log: " + other.words());
     }
     time.fork("wlog answers", this::receive);
   }
 
   /**
-   * Sends the intervals until the session or the connection ends, the volume gets another record,
-   * or a preferred proxy is available again.
+   * Sends intervals until the session or the connection ends, the volume gets a new record, or a
+   * preferred proxy is available again.
    *
-   * @param later this proxy, unless it is the first one
+   * @return whether the proxy has stored any log
    */
-  void untilOver(Optional<String> later) throws IOException, InterruptedException {
+  boolean untilOver(String proxy) throws IOException, InterruptedException {
+    boolean isFallback = records.shipping().proxies().indexOf(proxy) > 0;
     long looked = time.nanos();
-    while (!sender.isStopped() && isCurrent()) {
+    while (!state.isStopped() && isCurrent()) {
       requireOpen();
-      sender.askAgain(session);
+      context.check().askAgain(session);
       Optional<Cut> next = feed.after(last);
       if (next.isPresent()) {
         send(last, next.get());
         last = next.get();
         idleNanos = time.nanos();
       } else {
-        if (nothingInFlight()) sender.taken();
+        if (nothingInFlight()) taken();
         feed.recorded().await(LOOK);
         sayIdle();
       }
-      if (later.isPresent() && time.nanos() - looked >= RETURN_EVERY.toNanos()) {
-        if (isEarlierThere(later.get())) break;
+      if (isFallback && time.nanos() - looked >= RETURN_EVERY.toNanos()) {
+        if (isEarlierThere(proxy)) break;
         looked = time.nanos();
       }
     }
-    if (!sender.isStopped()) awaitInFlight(0);
+    if (!state.isStopped()) awaitInFlight(0);
+    return moved;
   }
 
   private boolean isCurrent() {
     return feed.session().equals(Optional.of(session))
-        && sender.recordVersion() == recordVersion
-        && !sender.isContradicted();
+        && currentRecordVersion() == recordVersion
+        && !context.check().isContradicted();
+  }
+
+  /** The record's current version. A conversation based on an older version ends (rule M3). */
+  private long currentRecordVersion() {
+    return records.record().map(ProtectionRecord::version).orElse(0L);
   }
 
   private boolean isEarlierThere(String name) throws InterruptedException {
-    List<String> proxies = sender.shipping().proxies();
+    List<String> proxies = records.shipping().proxies();
     for (String earlier : proxies.subList(0, Math.max(0, proxies.indexOf(name)))) {
-      try (Channel other = sender.parts().dial(earlier)) {
+      try (Channel other = context.parts().dial(earlier)) {
         return true;
       } catch (IOException e) {
         continue;
@@ -161,17 +188,17 @@ final class WlogConversation {
     try {
       for (long lsid = begin.lsid(); lsid < end.lsid(); ) lsid = sendStretch(lsid, end.lsid());
     } catch (MalformedLogException e) {
-      awaitInFlight(1); // the intervals before it are intact
+      awaitInFlight(1); // the earlier intervals are intact
       throw e;
     }
   }
 
   /**
-   * @return the begin of the next part
+   * @return the start of the next part
    */
   private long sendStretch(long lsid, long endLsid) throws IOException, InterruptedException {
-    while (sender.writersGoFirst() && time.nanos() < yieldUntil) time.sleep(YIELD);
-    BufferPool.Lease lease = sender.buffers().take();
+    while (writersGoFirst() && time.nanos() < yieldUntil) time.sleep(YIELD);
+    BufferPool.Lease lease = context.buffers().take();
     Payload payload;
     long next;
     try {
@@ -183,7 +210,7 @@ final class WlogConversation {
       throw e;
     }
     try {
-      pace.await(payload.sizeBytes(), sender::isStopped);
+      pace.await(payload.sizeBytes(), state::isStopped);
     } catch (InterruptedException e) {
       payload.close();
       throw e;
@@ -192,7 +219,18 @@ final class WlogConversation {
     return next;
   }
 
-  /** The proxy's last message says why it closed. The receiving thread may still read it. */
+  /** Whether to pause for a write burst. Pausing is allowed only while the log has ample space. */
+  private boolean writersGoFirst() {
+    return log.isPressed() && !isLogHalfFull();
+  }
+
+  /** Whether the log is so full that it must be sent without a rate limit (rule P16). */
+  private boolean isLogHalfFull() {
+    LogPosition now = log.position();
+    return now.latest() - now.oldest() >= now.capacityBlocks() / 2;
+  }
+
+  /** If the proxy has disconnected, waits for its last message to find out why. */
   private void say(Frame frame) throws IOException, InterruptedException {
     try {
       channel.send(frame);
@@ -259,17 +297,21 @@ final class WlogConversation {
     switch (channel.receive().message()) {
       case Message.WlogStored(int number, long gid) -> {
         Cut cut = stored(number, gid);
-        sender.stored(cut);
+        taken();
+        state.confirmSent(cut);
+        if (records.shipping().releaseOn() == ReleaseOn.PROXY) log.release(cut.lsid());
       }
       case Message.WlogArchived(int number, long gid) -> archived(number, gid);
       case Message.Answer(Reply.Refused refused) -> {
         RefusalCode code = refused.refusal().code();
         if (code == RefusalCode.OTHER_LOG || code == RefusalCode.SOURCE_OLD)
-          sender.contradicted(session, refused.refusal());
+          context.check().contradicted(session, refused.refusal());
         throw new ChannelClosedException(
             "%s: %s".formatted(refused.refusal().message(), refused.refusal().found()));
       }
-      case Message other -> throw new IOException("a proxy answered the log with " + other.words());
+      case Message other ->
+          throw new IOException(
+              "unexpected reply from a proxy while sending the log: " + other.words());
     }
   }
 
@@ -288,13 +330,24 @@ final class WlogConversation {
     }
   }
 
+  /**
+   * Called when the proxy has stored an interval, or already has all intervals. An accepted
+   * connection proves nothing: a proxy with a full disk accepts connections too.
+   */
+  private void taken() {
+    if (state.clearFailure())
+      LOG.info("volume {}: sending its log to {}", log.name(), state.proxy().orElse("?"));
+  }
+
   private void archived(int number, long gid) {
     if (number != session.number()) return;
     Optional<Cut> newest;
     try (var _ = lock.hold()) {
       newest = unarchived.archived(gid);
     }
-    newest.ifPresent(sender::archived);
+    if (newest.isEmpty()) return;
+    state.confirmArchived(newest.get());
+    log.release(newest.get().lsid());
   }
 
   private void end(IOException cause) {
@@ -302,16 +355,7 @@ final class WlogConversation {
       if (over.isEmpty()) over = Optional.of(cause);
       answered.signalAll();
     }
-    // Wakes the thread that waits for new cuts: it has to see that the conversation is over.
+    // Wake the thread that is waiting for new cuts, so it notices that the conversation is over.
     feed.recorded().open();
-  }
-
-  /** Whether the proxy has stored any log. */
-  boolean moved() {
-    return moved;
-  }
-
-  void end() {
-    channel.close();
   }
 }

@@ -1,23 +1,20 @@
 package io.backstay.storage;
 
-import io.backstay.log.CutFeed;
-import io.backstay.log.LogExtract;
-import io.backstay.log.LogGivenUpException;
-import io.backstay.log.LogPosition;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
-import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Session;
-import io.backstay.model.Shipping;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Delays;
 import io.backstay.seam.Gate;
 import io.backstay.server.RoleParts;
-import io.backstay.transfer.Pace;
+import io.backstay.storage.WlogState.Link;
+import io.backstay.storage.log.CutFeed;
+import io.backstay.storage.log.LogExtract;
+import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Reply.ShippingFacts;
 import io.backstay.wlog.LogLayout;
@@ -41,15 +38,14 @@ import org.slf4j.LoggerFactory;
  *   the log up to this cut is discarded                        (rule L4)
  * </pre>
  *
- * <p>If a connection ends, intervals without an answer are sent again, maybe to another proxy. This
- * is harmless: all servers recognise intervals by session and gids.
+ * <p>If a connection ends, unacknowledged intervals are resent, possibly to another proxy. This is
+ * harmless: all servers recognise intervals by session and gids.
  */
 final class WlogSender implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(WlogSender.class);
   private static final Duration LOOK = Duration.ofSeconds(1);
   private static final Duration RETRY_MIN = Duration.ofMillis(500);
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
-  private static final Duration ASK_EVERY = Duration.ofSeconds(10);
 
   private final RoleParts parts;
   private final StoredRecords records;
@@ -57,24 +53,15 @@ final class WlogSender implements Runnable {
   private final LoggedVolume log;
   private final CutFeed feed;
   private final Gate kicked;
-  private final BufferPool buffers;
+  private final WlogState state = new WlogState();
+  private final SessionCheck check;
+  private final WlogConversation.Context context;
 
-  private volatile boolean stopped;
-  private volatile Optional<Cut> sent = Optional.empty();
-  private volatile Optional<Cut> archived = Optional.empty();
-  private volatile Optional<String> proxy = Optional.empty();
-  private volatile Optional<Instant> failingSince = Optional.empty();
-  private volatile Optional<String> trouble = Optional.empty();
-  private volatile Optional<Contradiction> contradicted = Optional.empty();
-  private volatile boolean isAllHeard;
-  private volatile long askedNanos;
-  private Optional<Channel> open = Optional.empty();
+  /** The most recently found damage. Used only by the sending thread. */
+  private Optional<Damage> lastDamage = Optional.empty();
 
-  /** How far the log was sent when damage was last found. Empty if no damage was found. */
-  private Optional<Optional<Cut>> damagedAfter = Optional.empty();
-
-  /** Another server has a different log of the same session. */
-  private record Contradiction(Session session, Refusal why) {}
+  /** A damaged part of the log, identified by the last cut sent before the damage was found. */
+  private record Damage(Optional<Cut> sent) {}
 
   WlogSender(RoleParts parts, StoredRecords records, LoggedVolume log) {
     this.parts = parts;
@@ -83,11 +70,9 @@ final class WlogSender implements Runnable {
     this.log = log;
     this.feed = log.feed();
     this.kicked = parts.time().gate();
-    this.buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
-  }
-
-  Shipping shipping() {
-    return records.record().flatMap(ProtectionRecord::shipping).orElse(Shipping.NONE);
+    this.check = new SessionCheck(parts, records, log);
+    BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
+    this.context = new WlogConversation.Context(parts, records, log, buffers, state, check);
   }
 
   @Override
@@ -95,20 +80,21 @@ final class WlogSender implements Runnable {
     try {
       // A target that was offline may have become a standby.
       records.refresh();
-      for (Duration delay = RETRY_MIN; !stopped; ) {
-        if (isKeptInVain()) endSession(log.history().session());
+      for (Duration delay = RETRY_MIN; !state.isStopped(); ) {
+        if (isKeptNeedlessly()) endSession(log.history().session());
         Optional<Session> session = feed.session();
-        List<String> proxies = shipping().proxies();
+        List<String> proxies = records.shipping().proxies();
         if (session.isEmpty() || proxies.isEmpty() || !records.sendsLog()) {
-          forget();
+          state.forget();
           feed.recorded().await(LOOK);
           continue;
         }
         releaseSent();
-        boolean moved = !isPutBack(session.get()) && passOn(session.get(), proxies);
-        if (contradicted.isPresent()) settle(contradicted.get());
+        check.ask(session.get());
+        boolean moved = !settleContradiction() && passOn(session.get(), proxies);
+        settleContradiction();
         delay = moved ? RETRY_MIN : Delays.longer(delay, RETRY_MAX);
-        if (!stopped) kicked.await(delay);
+        if (!state.isStopped()) kicked.await(delay);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -116,96 +102,49 @@ final class WlogSender implements Runnable {
   }
 
   /**
-   * Whether other servers have log that this storage lacks, because it was restored to an older
-   * state. Then a person decides (rule P3).
+   * Resolves a conflict with another server's log, and returns whether there was one. If this
+   * server was rolled back, the rollback is recorded and an operator must decide (rule P3).
+   * Otherwise, the session ends.
    */
-  private boolean isPutBack(Session session) throws InterruptedException {
-    hear(session);
-    if (contradicted.isEmpty()) return false;
-    settle(contradicted.get());
-    return true;
-  }
-
-  private void hear(Session session) throws InterruptedException {
-    askedNanos = parts.time().nanos();
-    Optional<ProtectionRecord> record = records.record();
-    if (record.isEmpty()) return;
-    OldCopyCheck.Heard heard = new OldCopyCheck(parts, record.get(), log).ask(session);
-    isAllHeard = heard.isAll();
-    heard
-        .newer()
-        .map(found -> Refusal.of(RefusalCode.SOURCE_OLD, "others have newer writes").found(found))
-        .ifPresent(why -> contradicted(session, why));
-  }
-
-  /** Asks the servers that did not answer before. The log is sent meanwhile. */
-  void askAgain(Session session) {
-    if (isAllHeard || parts.time().nanos() - askedNanos < ASK_EVERY.toNanos()) return;
-    askedNanos = parts.time().nanos();
-    parts
-        .time()
-        .fork(
-            "compare the log of " + volume,
-            () -> {
-              try {
-                hear(session);
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              }
-            });
-  }
-
-  boolean isContradicted() {
-    return contradicted.isPresent();
-  }
-
-  private void settle(Contradiction found) throws InterruptedException {
-    contradicted = Optional.empty();
-    Session session = found.session();
+  private boolean settleContradiction() throws InterruptedException {
+    Optional<SessionCheck.Contradiction> found = check.takeContradiction();
+    if (found.isEmpty()) return false;
+    Session session = found.get().session();
+    Refusal why = found.get().why();
+    if (why.code() != RefusalCode.SOURCE_OLD) {
+      check.ask(session);
+      if (!settleContradiction()) endSession(session);
+      return true;
+    }
     try {
-      if (found.why().code() == RefusalCode.SOURCE_OLD)
-        OldCopyCheck.note(log, session, found.why().found());
-      else if (!isPutBack(session)) endSession(session);
+      OldCopyCheck.note(log, session, why.found());
     } catch (IOException e) {
       LOG.warn("volume {}: {}", volume, e.getMessage());
     }
+    return true;
   }
 
-  /**
-   * Whether log is kept although this storage is a standby, whose log is not sent to any archive
-   * (rule R8).
-   */
-  private boolean isKeptInVain() {
+  /** Whether this server retains log data even though it is a standby and sends none (rule R8). */
+  private boolean isKeptNeedlessly() {
     return !log.history().session().isLocal() && !records.sendsLog();
   }
 
   /**
-   * Ends a session that no archive can use. The next full backup begins a session with a higher
-   * number than all that the archives know (rule M2).
+   * Ends a session that no archive can use. The next full backup starts a session whose number is
+   * higher than any known to the archives (rule M2).
    */
   private void endSession(Session session) throws InterruptedException {
     try {
       log.reset(session.number());
     } catch (RefusedException | IOException e) {
-      LOG.warn("volume {}: its session has not ended yet: {}", volume, e.getMessage());
+      LOG.warn("volume {}: could not end its session yet: {}", volume, e.getMessage());
     }
   }
 
-  /** Without a session that an archive follows, nothing counts as sent. */
-  private void forget() {
-    sent = Optional.empty();
-    archived = Optional.empty();
-    failingSince = Optional.empty();
-    trouble = Optional.empty();
-  }
-
-  /**
-   * Holds one conversation with the first proxy that accepts the log. Returns whether the proxy
-   * accepted any log.
-   */
+  /** Runs one conversation with the first available proxy. True if the proxy accepted any log. */
   private boolean passOn(Session session, List<String> proxies) throws InterruptedException {
     for (String name : proxies) {
-      if (stopped) return false;
+      if (state.isStopped()) return false;
       try (Channel channel = parts.dial(name)) {
         return converse(session, name, channel);
       } catch (LogGivenUpException e) {
@@ -220,70 +159,60 @@ final class WlogSender implements Runnable {
       } catch (IOException e) {
         failed(name, String.valueOf(e.getMessage()));
       } catch (RuntimeException | OutOfMemoryError e) {
-        // Do not end this thread, because then no more log would be sent. Later, there may be
-        // memory again.
+        // Keep this thread alive, or log transfer would stop for good. The memory shortage may
+        // pass.
         failed(name, e.toString());
-        LOG.error("volume {}: sending its log failed", volume, e);
+        LOG.error("volume {}: failed to send its log", volume, e);
       }
     }
     return false;
   }
 
   /**
-   * A part of the log is damaged, and everything before it was sent. Archives cannot follow the
-   * rest, so the session ends as after an overflow: the next hash backup closes the gap (rule H1).
+   * Handles damage in the log, once everything before the damage has been sent. Archives cannot use
+   * the rest, so the session ends, just as after an overflow. The next hash backup closes the gap
+   * (rule H1).
    */
   private void damaged(Session session, MalformedLogException found) throws InterruptedException {
-    boolean isAgain = damagedAfter.equals(Optional.of(sent));
-    damagedAfter = Optional.of(sent);
-    if (!isAgain) return; // first read it once more
-    LOG.error("volume {}: its log is damaged, and backups no longer follow it", volume, found);
-    damagedAfter = Optional.empty();
+    Optional<Damage> damage = Optional.of(new Damage(state.sent()));
+    boolean isAgain = lastDamage.equals(damage);
+    lastDamage = damage;
+    if (!isAgain) return; // reread it once before giving up
+    LOG.error("volume {}: its log is damaged and is no longer being backed up", volume, found);
+    lastDamage = Optional.empty();
     endSession(session);
   }
 
   private boolean converse(Session session, String name, Channel channel)
       throws RefusedException, IOException, InterruptedException {
-    if (!isOpen(channel)) return false;
-    LogExtract extract = log.extract();
-    if (!extract.uuid().equals(session.uuid())) return false;
-    Cut from = resumeAt(session);
-    WlogConversation conversation = new WlogConversation(this, channel, extract, session, from);
+    if (!state.enter(new Link.Opening(channel))) return false;
     try {
+      LogExtract extract = log.extract();
+      if (!extract.uuid().equals(session.uuid())) return false;
+      WlogConversation conversation =
+          new WlogConversation(context, channel, extract, session, resumeAt(session));
       conversation.open();
-      proxy = Optional.of(name);
-      conversation.untilOver(isFirst(name) ? Optional.empty() : Optional.of(name));
-      return conversation.moved();
+      state.enter(new Link.Sending(channel, name));
+      return conversation.untilOver(name);
     } finally {
-      proxy = Optional.empty();
-      conversation.end();
+      state.enter(new Link.Idle());
     }
   }
 
-  private boolean isFirst(String name) {
-    return shipping().proxies().indexOf(name) <= 0;
-  }
-
-  private synchronized boolean isOpen(Channel channel) {
-    open = Optional.of(channel);
-    return !stopped;
-  }
-
-  /**
-   * Releases the log that a proxy has, if the current settings allow it. They may have been
-   * stricter before.
-   */
+  /** Releases log that a proxy has stored, in case new settings allow releasing it now. */
   private void releaseSent() {
-    if (shipping().releaseOn() == ReleaseOn.PROXY) sent.ifPresent(cut -> log.release(cut.lsid()));
+    if (records.shipping().releaseOn() == ReleaseOn.PROXY)
+      state.sent().ifPresent(cut -> log.release(cut.lsid()));
   }
 
   /**
-   * The cut at which the next conversation begins: the last one that was confirmed, or the oldest
-   * stored one. If log was released when a proxy had it, and the settings then change to wait for
-   * the archives, that log is not here any more (rule X1).
+   * The cut at which the next conversation starts: the last confirmed cut, or else the oldest
+   * stored cut. Released log cannot be resent, even if the settings now require waiting for the
+   * archives (rule X1).
    */
   private Cut resumeAt(Session session) throws IOException {
-    Optional<Cut> known = shipping().releaseOn() == ReleaseOn.ARCHIVE ? archived : sent;
+    Optional<Cut> known =
+        records.shipping().releaseOn() == ReleaseOn.ARCHIVE ? state.archived() : state.sent();
     Optional<Cut> oldest = feed.oldest();
     return known
         .filter(cut -> cut.session() == session.number())
@@ -293,108 +222,21 @@ final class WlogSender implements Runnable {
         .orElseThrow(() -> new IOException("session %d has no cut".formatted(session.number())));
   }
 
-  /** Set the reason before the failure, because whoever sees the failure asks for the reason. */
   private void failed(String name, String reason) {
-    trouble = Optional.of("%s: %s".formatted(name, reason));
-    if (failingSince.isEmpty()) {
-      failingSince = Optional.of(parts.time().now());
+    if (state.fail(parts.time().now(), "%s: %s".formatted(name, reason)))
       LOG.warn("volume {}: {} does not accept its log: {}", volume, name, reason);
-    }
   }
 
-  // ---- what a conversation needs and says
+  // ---- methods for the owner of this sender
 
-  RoleParts parts() {
-    return parts;
-  }
-
-  /**
-   * Current version of the volume's record. A conversation with an older version ends (rule M3).
-   */
-  long recordVersion() {
-    return records.record().map(ProtectionRecord::version).orElse(0L);
-  }
-
-  StoredRecords records() {
-    return records;
-  }
-
-  CutFeed feed() {
-    return feed;
-  }
-
-  BufferPool buffers() {
-    return buffers;
-  }
-
-  Pace pace() {
-    return new Pace(parts.time(), () -> isLogHalfFull() ? 0 : shipping().bytesPerSecondMax());
-  }
-
-  boolean isStopped() {
-    return stopped;
-  }
-
-  /** Whether a transfer should wait for a burst of writes: the log still has much room. */
-  boolean writersGoFirst() {
-    return log.isPressed() && !isLogHalfFull();
-  }
-
-  /** Whether the log must be sent as fast as possible, without a limit (rule P16). */
-  private boolean isLogHalfFull() {
-    LogPosition now = log.position();
-    return now.latest() - now.oldest() >= now.capacityBlocks() / 2;
-  }
-
-  /** Called when a proxy has the log up to this cut. */
-  void stored(Cut cut) {
-    taken();
-    sent = Optional.of(cut);
-    if (shipping().releaseOn() == ReleaseOn.PROXY) log.release(cut.lsid());
-  }
-
-  /**
-   * Called when the proxy has stored an interval, or already has all of them. An accepted
-   * connection alone proves nothing: a proxy with a full disk accepts it, too.
-   */
-  void taken() {
-    if (failingSince.isPresent())
-      LOG.info("volume {}: sending its log to {}", volume, proxy.orElse("?"));
-    failingSince = Optional.empty();
-    trouble = Optional.empty();
-  }
-
-  /** Called when another server has a different log of this session. */
-  void contradicted(Session session, Refusal why) {
-    LOG.error(
-        "volume {}: the archives have a different log of session {} than this storage ({})",
-        volume,
-        session.number(),
-        why.found());
-    contradicted = Optional.of(new Contradiction(session, why));
-  }
-
-  /** Called when all archives have the log up to this cut. */
-  void archived(Cut cut) {
-    archived = Optional.of(cut);
-    log.release(cut.lsid());
-  }
-
-  // ---- from outside
-
-  /** Tries again at once after a failure. */
+  /** Retries immediately if the last attempt failed. */
   void kick() {
     kicked.open();
     feed.recorded().open();
   }
 
   void stop() {
-    Optional<Channel> now;
-    synchronized (this) {
-      stopped = true;
-      now = open;
-    }
-    now.ifPresent(Channel::close);
+    state.stop().ifPresent(Channel::close);
     kick();
   }
 
@@ -403,33 +245,35 @@ final class WlogSender implements Runnable {
     long durable = log.position().durable();
     long block = LogLayout.LOG_BLOCK;
     long oldest = feed.oldest().map(Cut::lsid).orElse(durable);
+    Optional<Cut> sent = state.sent();
+    Optional<WlogState.Failure> failure = state.failure();
     return Optional.of(
         new ShippingFacts(
-            proxy,
+            state.proxy(),
             Math.max(0, durable - sent.map(Cut::lsid).orElse(oldest)) * block,
-            Math.max(0, durable - archived.map(Cut::lsid).orElse(oldest)) * block,
+            Math.max(0, durable - state.archived().map(Cut::lsid).orElse(oldest)) * block,
             sent,
-            failingSince,
-            shipping().proxies().isEmpty()
-                ? Optional.of("its record names no proxy, so its log is not sent")
-                : trouble,
+            failure.map(WlogState.Failure::since),
+            records.shipping().proxies().isEmpty()
+                ? Optional.of("the volume has no proxy configured, so its log is not sent")
+                : failure.map(WlogState.Failure::reason),
             sent.or(feed::oldest).flatMap(this::firstWriteAfter),
-            sent.filter(this::isLetGo).or(feed::oldest).map(Cut::gid)));
+            sent.filter(this::isReleased).or(feed::oldest).map(Cut::gid)));
   }
 
   private Optional<Instant> firstWriteAfter(Cut cut) {
     try {
       return feed.after(cut).flatMap(Cut::firstWrite);
     } catch (IOException e) {
-      return Optional.of(cut.time()); // The first write was not earlier than this.
+      return Optional.of(cut.time()); // A lower bound for the time of the first write.
     }
   }
 
   /**
-   * Whether the log of this cut was released. Several cuts may be at the same position; the oldest
-   * stored one is the first of them.
+   * Whether the log up to this cut was released. Compares positions rather than gids, because
+   * several cuts may share the position of the oldest stored cut.
    */
-  private boolean isLetGo(Cut cut) {
+  private boolean isReleased(Cut cut) {
     return cut.lsid() <= log.position().oldest();
   }
 }

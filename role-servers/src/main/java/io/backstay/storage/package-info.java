@@ -1,2 +1,2 @@
-/** The storage role: reads and serves the volumes of a node and sends their data to archives. */
+/** The storage role: reads and serves the volumes of a host and sends their data to archives. */
 package io.backstay.storage;

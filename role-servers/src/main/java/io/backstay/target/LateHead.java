@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * A restore target that is written in place. Its first MiB is first written to a separate file, and
- * is zero at the target until all other data are there. So an incomplete restore does not look like
- * a file system, a partition table or a complete image.
+ * A restore target that is written in place. The first MiB goes to a separate file and stays zero
+ * on the target until all other data is written, so that an incomplete restore does not look like a
+ * file system, a partition table or a complete image.
  */
 final class LateHead implements BlockDevice {
   static final int HEAD_BYTES = 1 << 20;
@@ -17,19 +17,19 @@ final class LateHead implements BlockDevice {
   private final BlockDevice head;
 
   /**
-   * @param head the separate file, of {@link #HEAD_BYTES}
+   * @param head the separate file; its size is {@link #HEAD_BYTES}
    */
   LateHead(BlockDevice target, BlockDevice head) {
     this.target = target;
     this.head = head;
   }
 
-  /** A smaller image would end in the middle of the head, which may contain other data after it. */
+  /** Whether the image fills the head. If not, writing the head could overwrite unrelated data. */
   static boolean fits(long imageBytes) {
     return imageBytes >= HEAD_BYTES;
   }
 
-  /** Copies the first MiB to its place, after all other data are durable. */
+  /** Copies the first MiB to the target, once all other data is durable. */
   void complete() throws IOException {
     ByteBuffer bytes = BufferPool.aligned(HEAD_BYTES);
     head.read(0, bytes);
@@ -47,7 +47,7 @@ final class LateHead implements BlockDevice {
     return Math.max(target.alignmentBytes(), head.alignmentBytes());
   }
 
-  /** Ranges are aligned to 1 MiB, so each belongs to exactly one of the two. */
+  /** Ranges are aligned to 1 MiB, so each lies entirely in either the head or the target. */
   private BlockDevice at(long offset) {
     return offset < HEAD_BYTES ? head : target;
   }

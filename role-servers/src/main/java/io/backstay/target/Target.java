@@ -11,20 +11,17 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/** An open restore target. It continues where the last attempt ended. */
+/** An open restore target. It resumes where the last attempt stopped. */
 public final class Target implements RangeSink, AutoCloseable {
-  /** The last steps of a target. */
+
   interface Ending {
-    /**
-     * Called when all data are durable: gives the target its final name, or writes its first MiB.
-     */
+    /** Once all data is durable, gives the target its final name or writes its first MiB. */
     void complete(TargetRecord record, Optional<BlockDevice> device)
         throws RefusedException, IOException;
 
     /** Called when the target is recorded as complete: deletes the temporary files. */
     void tidy() throws IOException;
 
-    /** Called when the target is closed. */
     void closed() throws IOException;
   }
 
@@ -56,7 +53,7 @@ public final class Target implements RangeSink, AutoCloseable {
     return record.progress() == TargetRecord.Progress.COMPLETE;
   }
 
-  /** All data before this offset are durable. */
+  /** All data before this offset is durable. */
   public long resumeAt() {
     return record.durable();
   }
@@ -79,9 +76,9 @@ public final class Target implements RangeSink, AutoCloseable {
   }
 
   /**
-   * Completes the target and records this durably. May be repeated.
+   * Completes the target and records this durably. Idempotent.
    *
-   * @throws RefusedException if the path is used by another one meanwhile
+   * @throws RefusedException if something else has been created at the path in the meantime
    */
   public void finish() throws RefusedException, IOException {
     if (complete()) return;

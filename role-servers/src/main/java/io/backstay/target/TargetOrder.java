@@ -6,7 +6,7 @@ import io.backstay.wire.Command;
 import java.util.Optional;
 
 /**
- * The image, the path and the permission of a restore.
+ * The image to restore, the target path, and the permission to write there.
  *
  * @param grant a {@link io.backstay.model.Grant} to overwrite data, otherwise a {@link
  *     io.backstay.model.PathPermission}
@@ -19,7 +19,7 @@ public record TargetOrder(
     String path,
     Overwrite overwrite,
     Optional<Signed> grant) {
-  /** To find out what would be refused even if the user allows an overwrite. */
+  /** A dry-run order, used to find problems that would remain with --overwrite. */
   static TargetOrder toExamine(Command.ExamineTarget target) {
     return new TargetOrder(
         "",
@@ -31,7 +31,7 @@ public record TargetOrder(
         Optional.empty());
   }
 
-  /** Such as "restore vol0 gid 7 to /srv/x.img". */
+  /** A description such as "restore vol0 gid 7 to /srv/x.img". */
   String words() {
     return "restore %s gid %d to %s".formatted(volume, gid, path);
   }

@@ -6,17 +6,18 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The durable record of one restore at the node that writes. It exists before the first write (rule
- * K6).
+ * The durable record of one restore, kept on the target's host. It is created before the first
+ * write (rule K6).
  *
- * @param path path of the complete volume
- * @param way the way in which the path is written
+ * @param path final path of the restored volume
+ * @param way how the path is written
  * @param identity of the written file or device, as in {@link io.backstay.seam.DeviceFacts}; empty
  *     until the file is created
- * @param before former content of the target
- * @param wasEmpty whether the target had no data before
- * @param durable all data before this offset are durable
- * @param nonce of the grant that allowed it; a grant is valid only once (rule K5)
+ * @param before previous content of the target
+ * @param wasEmpty whether the target was initially empty
+ * @param durable all data before this offset is durable
+ * @param nonce the nonce of the grant that allowed the restore; a grant is valid only once (rule
+ *     K5)
  */
 record TargetRecord(
     String operation,
@@ -38,15 +39,15 @@ record TargetRecord(
     COMPLETE
   }
 
-  /** The way in which an incomplete target is prevented from looking complete. */
+  /** The method that keeps an incomplete target from looking complete. */
   enum Way {
     /** A new file has a temporary name until it is complete: {@link TargetRecord#PARTIAL}. */
     NEW_FILE,
     /**
-     * An existing file or device is written in place, with its first MiB last: {@link LateHead}.
+     * An existing file or device is written in place, with the first MiB last: {@link LateHead}.
      */
     IN_PLACE,
-    /** A target that is too small for that: written in place from the beginning. */
+    /** A target that is too small for {@link LateHead} is written in place, in address order. */
     PLAINLY
   }
 
@@ -65,19 +66,18 @@ record TargetRecord(
     Objects.requireNonNull(changed, "changed");
   }
 
-  /** The path that is written until the restore is complete. */
+  /** The path to write to until the restore is complete. */
   String writtenPath() {
     return way == Way.NEW_FILE ? partial(path) : path;
   }
 
-  /** The temporary name of a new file. */
   static String partial(String path) {
     int name = path.lastIndexOf('/') + 1;
     int end = Math.min(path.length(), name + NAME_CHARACTERS_MAX);
     return path.substring(0, end) + PARTIAL;
   }
 
-  /** Whether the other restore writes the same data to the same path. */
+  /** Whether both restores write the same data to the same path. */
   boolean isSameRestoreAs(TargetRecord other) {
     return volume.equals(other.volume)
         && gid == other.gid
@@ -86,8 +86,8 @@ record TargetRecord(
         && way == other.way;
   }
 
-  /** The progress of an earlier restore of the same data, for this operation. */
-  TargetRecord goingOnFrom(TargetRecord earlier) {
+  /** Takes over the progress of an earlier restore of the same data. */
+  TargetRecord resumedFrom(TargetRecord earlier) {
     return with(earlier.identity, earlier.durable, earlier.progress, earlier.wasEmpty, changed);
   }
 

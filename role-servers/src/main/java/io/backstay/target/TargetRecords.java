@@ -20,15 +20,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of the restores of one server: a record for each, and the first MiB of targets that are
- * written in place ({@link LateHead}).
+ * The files that one server keeps for its restores: a record for each restore, and the first MiB of
+ * each target that is written in place ({@link LateHead}).
  */
-final class TargetRecords {
+record TargetRecords(Directory directory, Time time) {
   private static final Duration KEPT = Duration.ofDays(30);
 
-  /**
-   * This number of records is kept even if they look old, because the clock may have been changed.
-   */
+  /** Minimum number of records to keep regardless of age, in case the clock was changed. */
   static final int KEPT_MIN = 50;
 
   /** The suffix that {@link Directory#publish} uses before the rename. */
@@ -37,14 +35,6 @@ final class TargetRecords {
   private static final String HEAD = ".head";
   private static final String DAMAGED = ".damaged";
   private static final Logger LOG = LoggerFactory.getLogger(TargetRecords.class);
-
-  private final Directory directory;
-  private final Time time;
-
-  TargetRecords(Directory directory, Time time) {
-    this.directory = directory;
-    this.time = time;
-  }
 
   MetadataFile<TargetRecord> of(String operation) {
     return new MetadataFile<>(directory, fileName(operation), TargetRecord.class);
@@ -55,16 +45,16 @@ final class TargetRecords {
   }
 
   /**
-   * Puts a damaged record aside. Its restore begins again, and is refused if the target is not
-   * empty. Other restores are not affected.
+   * Loads a record, quarantining it if damaged. The affected restore starts over, and is refused if
+   * the target is not empty. Other restores are not affected.
    */
   private Optional<TargetRecord> load(String name) throws IOException {
     try {
       return new MetadataFile<>(directory, name, TargetRecord.class).load();
     } catch (NoSuchFileException e) {
-      return Optional.empty(); // Another restore has just deleted it.
+      return Optional.empty(); // Another restore has just deleted the record.
     } catch (DamagedMetadataException e) {
-      LOG.error("the record of a restore is lost and was put aside: {}", e.getMessage());
+      LOG.error("a restore record is damaged and was quarantined: {}", e.getMessage());
       directory.rename(name, name + DAMAGED);
       return Optional.empty();
     }
@@ -79,7 +69,6 @@ final class TargetRecords {
     return all;
   }
 
-  /** The newest unfinished restore to this path. */
   Optional<TargetRecord> unfinishedAt(String path) throws IOException {
     return all().stream()
         .filter(record -> record.path().equals(path))
@@ -93,9 +82,8 @@ final class TargetRecords {
   }
 
   /**
-   * Deletes old records and files of crashed processes. To be called before any target is opened:
-   * an earlier process may have renamed files without a sync, so their names are made durable
-   * first.
+   * Deletes old records, and any files left by crashed processes. Call before any target is opened.
+   * An earlier process may have renamed files without a sync, so the directory is synced first.
    */
   void forgetOld() throws IOException {
     directory.sync();
@@ -105,12 +93,12 @@ final class TargetRecords {
     for (TargetRecord record : expired(all)) forget(record.operation());
   }
 
-  /** Deletes the old records of complete restores. Other targets may be open meanwhile. */
+  /** Deletes the old records of completed restores. Safe to call while other targets are open. */
   void forgetOldComplete() throws IOException {
     for (TargetRecord record : expired(all())) if (isComplete(record)) forget(record.operation());
   }
 
-  /** The records without changes for 30 days, except the newest ones. */
+  /** The records unchanged for 30 days. The newest KEPT_MIN records never expire. */
   private List<TargetRecord> expired(List<TargetRecord> all) {
     return all.stream()
         .sorted(Comparator.comparing(TargetRecord::changed).reversed())
@@ -133,14 +121,14 @@ final class TargetRecords {
     return directory.openDevice(fileName(operation) + HEAD);
   }
 
-  /** Creates a file of zeroes with a durable name. */
+  /** Creates a zero-filled file and makes its directory entry durable. */
   BlockDevice newHead(String operation, long sizeBytes) throws IOException {
     BlockDevice head = directory.createDevice(fileName(operation) + HEAD, sizeBytes);
     directory.sync();
     return head;
   }
 
-  /** Gives the first MiB to another restore that continues this one. */
+  /** Transfers the saved first MiB to the restore that resumes this one. */
   void passHead(String from, String to) throws IOException {
     if (!hasHead(from)) return;
     directory.rename(fileName(from) + HEAD, fileName(to) + HEAD);

@@ -31,16 +31,17 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The restore targets of one node (rule K6).
+ * The restore targets on one host (rule K6).
  *
- * <p><b>Before the first write</b> to a path no other user of the path exists ({@link
- * io.backstay.server.PathUses}), and operation, path and identity are durable. An interrupted
- * restore continues only on the same file or device.
+ * <p><b>Before the first write</b>, the server verifies that the path is unused ({@link
+ * io.backstay.server.PathUses}), then durably records the operation, path and identity. An
+ * interrupted restore resumes only on the same file or device.
  *
- * <p><b>Until the end</b> the target does not look complete: see {@link TargetRecord.Way}.
+ * <p><b>Until the restore finishes</b>, the target does not look complete: see {@link
+ * TargetRecord.Way}.
  *
- * <p><b>A restore that was cancelled</b> leaves the written data and its record. If the same
- * restore is started again, it continues there. Another restore to that path begins anew.
+ * <p><b>A cancelled restore</b> leaves its data and its record behind. If the same restore is
+ * started again, it resumes where it stopped. A different restore to that path starts over.
  */
 public final class Targets {
   private final RoleParts parts;
@@ -48,7 +49,7 @@ public final class Targets {
   private final List<String> roots;
   private final TargetRecords records;
 
-  /** The operation that has a target open, by its path. */
+  /** Maps the path of each open target to the operation that opened it. */
   private final Map<String, String> open = new ConcurrentHashMap<>();
 
   public Targets(RoleParts parts) throws IOException {
@@ -64,10 +65,7 @@ public final class Targets {
     records.forgetOld();
   }
 
-  /**
-   * Opens the target for this operation, at its beginning or where the last attempt ended. The
-   * caller closes it.
-   */
+  /** Opens the target at the start, or where the last attempt stopped. The caller must close it. */
   public Target open(TargetOrder order) throws RefusedException, IOException, InterruptedException {
     MetadataFile<TargetRecord> file = records.of(order.operation());
     Optional<TargetRecord> known = records.find(order.operation());
@@ -79,7 +77,7 @@ public final class Targets {
       parts.uses().take(closing.use);
       TargetRecord record = known.isPresent() ? known.get() : admit(order, file);
       if (record.way() == Way.IN_PLACE && !records.hasHead(record.operation()))
-        record = record.durable(0, parts.time().now()); // not complete without its first MiB
+        record = record.durable(0, parts.time().now()); // the first MiB is missing, so start over
       if (record.progress() == Progress.CREATING) record = create(order, file, record);
       return new Target(file, record, parts.time(), opened(order, record), closing);
     } catch (IOException e) {
@@ -91,24 +89,20 @@ public final class Targets {
     }
   }
 
-  /**
-   * After a lost connection, two attempts of one operation may run at once. The older one ends
-   * soon.
-   */
+  /** After a lost connection, two attempts of an operation may overlap. The older one ends soon. */
   private void requireAlone(TargetOrder order) throws RefusedException, IOException {
     String other = open.putIfAbsent(order.path(), order.operation());
     if (other == null) return;
     if (other.equals(order.operation()))
-      throw new IOException("an earlier attempt still writes to " + order.path());
+      throw new IOException("an earlier attempt is still writing to " + order.path());
     throw refused(
         order,
         RefusalCode.IN_USE,
-        "another restore writes to this path",
+        "another restore is writing to this path",
         "operation " + other,
-        "wait for it or cancel it: backstay run list");
+        "wait for that restore or cancel it; to find it: backstay run list");
   }
 
-  /** Completes the target that {@link #open} opened. */
   private final class Closing implements Target.Ending {
     private final String operation;
     private final PathUse use;
@@ -121,7 +115,7 @@ public final class Targets {
     @Override
     public void complete(TargetRecord record, Optional<BlockDevice> device)
         throws RefusedException, IOException {
-      // Without a device, the target already has its final name. Only the record is missing.
+      // If there is no device, the target was already renamed, and only the record needs updating.
       if (device.isPresent()) Targets.this.complete(record, device.get());
     }
 
@@ -137,7 +131,7 @@ public final class Targets {
     }
   }
 
-  // ---- whether it may be written
+  // ---- checking whether the target may be written
 
   /** The state of the path as {@link #open} would find it; see {@link Command.ExamineTarget}. */
   public Reply.DeviceFound examine(Command.ExamineTarget wanted)
@@ -182,26 +176,23 @@ public final class Targets {
             nonce,
             parts.time().now());
     TargetRecord record = earlier.isEmpty() ? wanted : after(order, wanted, earlier.get());
-    if (isNew && record.progress() == Progress.CREATING) requireNoStranger(order, record);
+    if (isNew && record.progress() == Progress.CREATING) requireNoForeignFile(order, record);
     file.publish(record);
     if (earlier.isPresent()) records.forget(earlier.get().operation());
     records.forgetOldComplete();
     return record;
   }
 
-  /** Also true if the target has only data of an unfinished restore. */
+  /** A target that contains only data from an unfinished restore also counts as empty. */
   private static boolean isEmpty(DeviceFacts facts, Optional<TargetRecord> earlier) {
     return facts.empty()
         || earlier
-            .filter(its -> its.way() != Way.NEW_FILE && its.wasEmpty())
-            .filter(its -> its.identity().equals(facts.identity()))
+            .filter(record -> record.way() != Way.NEW_FILE && record.wasEmpty())
+            .filter(record -> record.identity().equals(facts.identity()))
             .isPresent();
   }
 
-  /**
-   * The record to continue with. The same restore continues there; data of another restore are
-   * removed.
-   */
+  /** Resumes the earlier restore if it matches this request; otherwise deletes its partial file. */
   private TargetRecord after(TargetOrder order, TargetRecord wanted, TargetRecord earlier)
       throws IOException {
     DeviceFacts left = devices.examine(earlier.writtenPath());
@@ -209,34 +200,34 @@ public final class Targets {
         earlier.progress() == Progress.WRITING && left.identity().equals(earlier.identity());
     if (there && earlier.isSameRestoreAs(wanted)) {
       records.passHead(earlier.operation(), order.operation());
-      return wanted.goingOnFrom(earlier);
+      return wanted.resumedFrom(earlier);
     }
     boolean madeOnly = earlier.progress() == Progress.CREATING && isJustMade(left, earlier);
     if (earlier.way() == Way.NEW_FILE && (there || madeOnly))
-      devices.delete(earlier.writtenPath()); // an incomplete copy; the archive still has the point
+      devices.delete(earlier.writtenPath()); // only a partial copy; the archive still has the point
     return wanted;
   }
 
-  /** The state after a crash between the creation and the first write. */
+  /** Whether a crash left the target created but not yet written. */
   private static boolean isJustMade(DeviceFacts facts, TargetRecord record) {
     return facts.kind() == DeviceFacts.Kind.FILE
         && (facts.sizeBytes() == 0 || facts.sizeBytes() == record.sizeBytes());
   }
 
   /**
-   * If another user created a file with our temporary name, he could read the restored data (rule
-   * U5).
+   * Refuses a file that another user created under our temporary name, because that user could read
+   * the restored data (rule U5).
    */
-  private void requireNoStranger(TargetOrder order, TargetRecord record)
+  private void requireNoForeignFile(TargetOrder order, TargetRecord record)
       throws RefusedException, IOException {
     DeviceFacts facts = devices.examine(record.writtenPath());
     if (facts.kind() == DeviceFacts.Kind.ABSENT) return;
     throw refused(
         order,
         RefusalCode.NOT_EMPTY,
-        "the temporary name of the restored file is already in use",
+        "the temporary file name for this restore is already in use",
         "%s at %s".formatted(facts.words(), facts.path()),
-        "move that file away, or restore to another path");
+        "move that file elsewhere, or restore to another path");
   }
 
   private static void requireRoom(TargetOrder order, DeviceFacts facts, boolean empty)
@@ -256,12 +247,14 @@ public final class Targets {
     throw refused(
         order,
         RefusalCode.TOO_SMALL,
-        "the image does not fit the target",
-        "%s, the image has %d".formatted(facts.words(), order.sizeBytes()),
-        device ? "give a device of at least that size" : "give a new file, or one of that size");
+        "the image does not fit on the target",
+        "%s, but the image has %d bytes".formatted(facts.words(), order.sizeBytes()),
+        device
+            ? "specify a device at least as large as the image"
+            : "specify a new file, or a file of the same size as the image");
   }
 
-  /** The nonce of the grant that allows the write, if one is needed or given. */
+  /** The nonce of the grant that allows overwriting; empty if no such grant is used. */
   private Optional<String> authorise(TargetOrder order, DeviceFacts facts, boolean empty)
       throws RefusedException, IOException, InterruptedException {
     if (order.grant().isPresent() && order.overwrite() == Overwrite.ONLY_EMPTY) {
@@ -281,9 +274,9 @@ public final class Targets {
       throw refused(
           order,
           RefusalCode.GRANT_REQUIRED,
-          "overwriting data needs an operator's grant",
+          "overwriting data requires an operator's grant",
           facts.words() + " without grant",
-          "use 'backstay restore', which signs one");
+          "use 'backstay restore', which signs a grant");
     boolean isNewFile = facts.kind() != DeviceFacts.Kind.BLOCK_DEVICE;
     if (!isNewFile || !PermittedPaths.isBelow(roots, order.path()))
       new PermittedPaths(parts)
@@ -297,18 +290,15 @@ public final class Targets {
       throw refused(
           order,
           RefusalCode.NOT_AUTHORISED,
-          "this grant was used before",
+          "this grant has already been used",
           "operation " + other.operation(),
-          "repeat the command, which signs a new one");
+          "rerun the command to sign a new grant");
     }
   }
 
-  // ---- opening it
+  // ---- opening the target
 
-  /**
-   * Creates the file. It may exist already, without data, if an earlier attempt died before it
-   * recorded the file.
-   */
+  /** Creates the file. An empty file may already exist if an earlier attempt crashed here. */
   private TargetRecord create(
       TargetOrder order, MetadataFile<TargetRecord> file, TargetRecord record)
       throws RefusedException, IOException {
@@ -316,7 +306,7 @@ public final class Targets {
     DeviceFacts facts = devices.examine(path);
     if (!facts.empty()) {
       if (!isJustMade(facts, record) || !hasNoData(path)) throw changed(order, record, facts);
-      devices.delete(path); // created by another process: it is replaced by our own
+      devices.delete(path); // created by another process; replace it with our own
     }
     try {
       devices.create(path, order.sizeBytes()).close();
@@ -324,17 +314,17 @@ public final class Targets {
       throw refused(
           order,
           RefusalCode.NOT_FOUND,
-          "the directory of the target does not exist",
+          "the target directory does not exist",
           "no such directory: " + Path.of(path).getParent(),
-          "create it, or choose another path");
+          "create the directory, or choose another path");
     } catch (AccessDeniedException e) {
       String user = System.getProperty("user.name");
       throw refused(
           order,
           RefusalCode.UNUSABLE_PATH,
-          "the server runs as user %s, who cannot write there".formatted(user),
+          "the server runs as user %s, which cannot write to that path".formatted(user),
           "permission denied: " + path,
-          "on that host, as root: install -o %s -m 600 /dev/null %s; then give this command again%s"
+          "on the target host, run as root: install -o %s -m 600 /dev/null %s; then run this command again%s"
               .formatted(
                   user,
                   order.path(),
@@ -343,7 +333,7 @@ public final class Targets {
       throw refused(
           order,
           RefusalCode.NOT_EMPTY,
-          "the target is a file of another user, who could read the volume there",
+          "the target is owned by another user, who would be able to read the restored data",
           "%s at %s".formatted(facts.words(), path),
           "delete that file, or choose another path");
     }
@@ -358,10 +348,7 @@ public final class Targets {
     }
   }
 
-  /**
-   * The device, ready for the first range that is not durable. Empty if only the final name is
-   * missing.
-   */
+  /** Opens the device, ready to resume writing; empty if the target already has its final name. */
   private Optional<BlockDevice> opened(TargetOrder order, TargetRecord record)
       throws RefusedException, IOException {
     DeviceFacts facts = devices.examine(record.writtenPath());
@@ -381,8 +368,8 @@ public final class Targets {
   }
 
   /**
-   * After the durable progress, the last attempt may have left incomplete writes. If the target was
-   * all zero in the beginning, this part becomes zero again.
+   * The last attempt may have left partial writes beyond the durable position. If the target was
+   * initially all zeroes, everything beyond that position is zeroed again.
    */
   private static BlockDevice cleared(TargetRecord record, BlockDevice device) throws IOException {
     long behind = record.sizeBytes() - record.durable();
@@ -407,9 +394,9 @@ public final class Targets {
       devices.rename(record.writtenPath(), record.path());
     } catch (FileAlreadyExistsException e) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_EMPTY, "a file of that name was created meanwhile")
+          Refusal.of(RefusalCode.NOT_EMPTY, "a file with that name was created during the restore")
               .attempted("restore %s to %s".formatted(record.volume(), record.path()))
-              .found("the restored volume is complete in " + record.writtenPath())
+              .found("the fully restored volume is at " + record.writtenPath())
               .next("rename it"));
     }
   }
@@ -419,9 +406,9 @@ public final class Targets {
     return refused(
         order,
         RefusalCode.TARGET_CHANGED,
-        "the target is not the file or device to which this restore has been writing",
+        "the target file or device was replaced during the restore",
         "%s %s, expected %s".formatted(facts.kind(), facts.identity(), record.identity()),
-        "put it back, or cancel this restore and begin a new one");
+        "put the original target back, or cancel this restore and start a new one");
   }
 
   private static RefusedException refused(

@@ -1,5 +1,2 @@
-/**
- * Writes a restored image to a path that a user named (rule K6). An archive does this on its own
- * node, and a storage on its node.
- */
+/** Writes a restored image to a user-chosen path on an archive or storage host (rule K6). */
 package io.backstay.target;

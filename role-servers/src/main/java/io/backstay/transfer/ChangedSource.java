@@ -6,11 +6,9 @@ import io.backstay.wire.Message;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Only those ranges of a volume that may differ from the point with which it is compared (rule V3).
- */
+/** Supplies only the ranges of a volume that may differ from a given point (rule V3). */
 public final class ChangedSource implements RangeSource {
-  /** Most unchanged bytes that one message covers; a multiple of the length of a range. */
+  /** Maximum number of unchanged bytes that one message covers; a multiple of the range length. */
   private static final long KEPT_BYTES_MAX = 1 << 30;
 
   private final RangeSource all;

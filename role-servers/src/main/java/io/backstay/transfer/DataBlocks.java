@@ -3,7 +3,6 @@ package io.backstay.transfer;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 
-/** The blocks of 64 KiB in a buffer that are not all zero. */
 final class DataBlocks {
   private static final ByteBuffer ZERO_BLOCK = ByteBuffer.allocateDirect(Payload.CHECKSUM_BLOCK);
 
@@ -18,7 +17,7 @@ final class DataBlocks {
     return blocks;
   }
 
-  /** Moves the blocks of the set bits to the begin of the buffer, in order. */
+  /** Moves the blocks whose bits are set to the start of the buffer, in order. */
   static void moveTogether(ByteBuffer bytes, int dataBlocks) {
     int to = bytes.position();
     for (int i = 0; i < Payload.blocks(bytes.remaining()); i++) {
@@ -37,7 +36,7 @@ final class DataBlocks {
   }
 
   private static boolean isZero(ByteBuffer block) {
-    // Most data differ in the first word. This check is faster than the call of mismatch.
+    // Most data blocks have a non-zero first word. Checking it is faster than calling mismatch.
     if (block.remaining() >= Long.BYTES && block.getLong(0) != 0) return false;
     return block.mismatch(ZERO_BLOCK.slice(0, block.remaining())) == -1;
   }

@@ -7,16 +7,13 @@ import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/**
- * Writes ranges to a device. The caller is responsible for durability: see {@link
- * RangeSink#makeDurable}.
- */
+/** Writes ranges to a device. The caller must make them durable: {@link RangeSink#makeDurable}. */
 public final class DeviceSink {
   /** The content of the device before the first write. */
   public enum Before {
-    /** All zero, so zero ranges need no write. */
+    /** The device is all zero, so zero ranges need not be written. */
     ZEROES,
-    /** Any data, so zero ranges are written, too. */
+    /** The device may contain any data, so zero ranges must be written too. */
     ANYTHING
   }
 
@@ -28,7 +25,7 @@ public final class DeviceSink {
     this.before = before;
   }
 
-  /** Writes the data blocks of a chunk, neighbouring ones together, and zeroes between them. */
+  /** Writes the data blocks of a chunk, coalescing adjacent ones, and zeroes the gaps. */
   public void write(Message.ImageChunk chunk, ByteBuffer data) throws IOException {
     int blocks = Payload.blocks(chunk.lengthBytes());
     int at = data.position();
@@ -62,15 +59,12 @@ public final class DeviceSink {
     if (tail > 0) overlay(offset + length - tail, bytes.slice(length - tail, tail));
   }
 
-  /** Number of bytes at the end of a range that share a device block with data after the image. */
+  /** If the device is larger than the image, the length of the partial last block; else 0. */
   private long tail(long offset, long lengthBytes) {
     return offset + lengthBytes == device.sizeBytes() ? 0 : lengthBytes % device.alignmentBytes();
   }
 
-  /**
-   * Writes the end of an image to a larger device, without a change of the data after it. Only used
-   * for the image's last range.
-   */
+  /** Writes the end of the image to a larger device, preserving the device's data beyond it. */
   private void overlay(long offset, ByteBuffer bytes) throws IOException {
     int length = (int) Math.min(device.alignmentBytes(), device.sizeBytes() - offset);
     ByteBuffer block = BufferPool.aligned(length);

@@ -23,8 +23,8 @@ public final class ImageCopy {
   }
 
   /**
-   * Copies everything from {@code from} on. All data are durable when it returns. After a failure,
-   * the complete ranges are durable.
+   * Copies everything starting at {@code from}. All data is durable when this returns. After a
+   * failure, the completed ranges are durable.
    */
   public void copy(
       RangeSource source, RangeSink sink, long from, Transfer transfer, long bytesPerSecondMax)
@@ -48,10 +48,7 @@ public final class ImageCopy {
     }
   }
 
-  /**
-   * Waits until the pace allows the range. If the operation is stopped instead, releases the
-   * buffer.
-   */
+  /** Waits until the rate limit allows the range. Releases the buffer if the operation stops. */
   static void passOrClose(Range.Chunk data, Transfer transfer, Pace pace)
       throws RefusedException, InterruptedException {
     try {
@@ -63,7 +60,7 @@ public final class ImageCopy {
     }
   }
 
-  /** At a low rate, one range takes longer than a cancellation or a server's stop may. */
+  /** Checked while waiting: at a low rate limit, one range could delay a cancel or shutdown. */
   private static boolean isStopped(Transfer transfer) {
     try {
       transfer.checkpoint();

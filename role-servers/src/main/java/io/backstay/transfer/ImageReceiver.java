@@ -16,9 +16,9 @@ import java.util.Optional;
 import java.util.function.LongConsumer;
 
 /**
- * The receiving side of the conversation drawn in {@link Message.ImageChunk}, from {@link
- * Message.ImageResume} to {@link Message.ImageEnd}. Data are written only after they were compared
- * with their checksums, and without a copy in memory.
+ * The receiving side of the conversation shown in {@link Message.ImageChunk}, from {@link
+ * Message.ImageResume} to {@link Message.ImageEnd}. Data is written only after its checksums are
+ * verified, and is not copied in memory.
  */
 public final class ImageReceiver {
   private final Time time;
@@ -31,17 +31,18 @@ public final class ImageReceiver {
     this.limits = limits;
   }
 
-  /** As below, for an image without data of an earlier pass. */
+  /** Like the other {@code receive}, for an image with no data from an earlier pass. */
   public Message.ImageEnd receive(Channel channel, RangeSink sink, long from, long sizeBytes)
       throws RefusedException, IOException, InterruptedException {
     return receive(channel, sink, new Message.ImageResume(from, Optional.empty()), sizeBytes);
   }
 
   /**
-   * Answers the opening with {@code resume}, takes all ranges up to {@code sizeBytes} and makes
-   * them durable. After a failure, everything received before it is durable when this throws.
+   * Responds to the opening message with {@code resume}, receives all ranges up to {@code
+   * sizeBytes} and makes them durable. If this throws, everything received before the failure is
+   * durable.
    *
-   * @return the sender's last message; the caller commits the image and answers
+   * @return the sender's last message; the caller commits the image and responds
    */
   public Message.ImageEnd receive(
       Channel channel, RangeSink sink, Message.ImageResume resume, long sizeBytes)
@@ -51,9 +52,9 @@ public final class ImageReceiver {
   }
 
   /**
-   * As {@link #receive}, after the sender has already got {@code resume}.
+   * Like {@link #receive}, but {@code resume} has already been sent.
    *
-   * @param reached gets the end of the received part after each message
+   * @param reached called after each message with the offset received so far
    * @throws RefusedException if the sender cannot send the rest
    */
   public Message.ImageEnd receiveAnswered(
@@ -86,7 +87,8 @@ public final class ImageReceiver {
           }
           case Message.Answer(Reply.Refused refused) ->
               throw new RefusedException(refused.refusal());
-          case Message other -> throw new IOException("an image transfer got " + other.words());
+          case Message other ->
+              throw new IOException("unexpected message in an image transfer: " + other.words());
         }
         reached.accept(writer.position());
       }
@@ -111,7 +113,7 @@ public final class ImageReceiver {
     // Compared by subtraction, because the sum may overflow.
     if (zeroes.lengthBytes() > sizeBytes - zeroes.offset()) {
       throw new IOException(
-          "the zeroes at %d reach beyond the end of the image at %d"
+          "the zeroes at offset %d extend beyond the end of the image (%d bytes)"
               .formatted(zeroes.offset(), sizeBytes));
     }
     return new Range.Zeroes(zeroes.offset(), zeroes.lengthBytes());
@@ -119,7 +121,8 @@ public final class ImageReceiver {
 
   private static Range.Kept kept(Message.ImageKept kept, long below) throws IOException {
     if (kept.offset() < 0 || kept.lengthBytes() > below - kept.offset())
-      throw new IOException("the kept range at %d is not below %d".formatted(kept.offset(), below));
+      throw new IOException(
+          "the kept range at offset %d must end at or before %d".formatted(kept.offset(), below));
     return new Range.Kept(kept.offset(), kept.lengthBytes());
   }
 
@@ -144,14 +147,11 @@ public final class ImageReceiver {
     if (chunk.offset() + chunk.lengthBytes() <= sizeBytes
         && payload.sizeBytes() == chunk.payloadBytes()) return;
     throw new IOException(
-        "a chunk at %d of %d bytes with a payload of %d does not fit an image of %d bytes"
+        "the chunk at offset %d (%d bytes, payload %d bytes) does not fit an image of %d bytes"
             .formatted(chunk.offset(), chunk.lengthBytes(), payload.sizeBytes(), sizeBytes));
   }
 
-  /**
-   * The payload itself if its memory is aligned for direct IO, otherwise an aligned copy. The copy
-   * replaces it.
-   */
+  /** Replaces the payload with an aligned copy, unless it is already aligned for direct I/O. */
   private Payload inAlignedMemory(Payload payload) throws InterruptedException {
     if (BufferPool.isAligned(payload.bytes())) return payload;
     BufferPool.Lease lease = pool.take();
@@ -167,6 +167,7 @@ public final class ImageReceiver {
     int damaged = payload.firstDamagedBlock();
     if (damaged < 0) return;
     throw new IOException(
-        "block %d of the chunk at %d was damaged in transfer".formatted(damaged, chunk.offset()));
+        "block %d of the chunk at offset %d was corrupted in transit"
+            .formatted(damaged, chunk.offset()));
   }
 }

@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /**
- * The sending side of the conversation drawn in {@link Message.ImageChunk}, beginning with the
+ * The sending side of the conversation shown in {@link Message.ImageChunk}, beginning with the
  * receiver's {@link Message.ImageResume}. Reads several ranges in parallel and sends them in
  * address order. Meanwhile, the receiver reports its durable progress.
  */
@@ -42,17 +42,17 @@ public final class ImageSender {
     Message.ImageEnd end() throws RefusedException, IOException, InterruptedException;
   }
 
-  /** As below, to a receiver that has no data of an earlier pass. */
+  /** Like the other {@code send}, for a receiver with no data from an earlier pass. */
   public Message.Committed send(Channel channel, long from, Ending ending)
       throws RefusedException, IOException, InterruptedException {
     return send(channel, new Message.ImageResume(from, Optional.empty()), ending);
   }
 
   /**
-   * Sends all ranges from the receiver's {@code resume} on, except those that it has already (rule
-   * X5), and waits until the receiver has committed it.
+   * Sends the ranges from the {@code resume} position onward, skipping those that the receiver
+   * already has (rule X5). Waits until the receiver has committed the image.
    *
-   * @throws RefusedException when the receiver refuses, or the operation is stopped
+   * @throws RefusedException if the receiver refuses or the operation is stopped
    */
   public Message.Committed send(Channel channel, Message.ImageResume resume, Ending ending)
       throws RefusedException, IOException, InterruptedException {
@@ -61,7 +61,8 @@ public final class ImageSender {
     ReceiverHashes hashes = new ReceiverHashes();
     time.fork("acknowledgements", () -> receive(channel, hashes, outcome));
     try (Prefetch prefetch = new Prefetch(time, pool, source, from)) {
-      Range.Zeroes zeroes = new Range.Zeroes(from, 0); // collected, and sent before other ranges
+      Range.Zeroes zeroes =
+          new Range.Zeroes(from, 0); // accumulated; sent before the next non-zero range
       for (Optional<Range> range; !outcome.isDone() && (range = prefetch.next()).isPresent(); ) {
         Range next = range.get();
         if (next instanceof Range.Zeroes) {
@@ -82,7 +83,8 @@ public final class ImageSender {
         channel.send(Frame.of(ending.end()));
       }
     } catch (ChannelClosedException e) {
-      // The receiver's last message says why it closed. The other thread may still read it.
+      // The receiver's last message says why it closed the connection, but the reading thread may
+      // not have seen that message yet.
     }
     return committed(outcome);
   }
@@ -97,7 +99,7 @@ public final class ImageSender {
   /**
    * Sends only the blocks that the receiver does not have.
    *
-   * @param compares whether the receiver sends hashes of this range
+   * @param compares whether the receiver sends hashes for this range
    */
   private void sendChanged(
       Channel channel, Range.Chunk data, boolean compares, ReceiverHashes hashes)
@@ -112,7 +114,6 @@ public final class ImageSender {
     }
   }
 
-  /** The receiver's hash of this range, if it has one. */
   private static Optional<ReceiverHashes.Has> there(Range.Chunk data, ReceiverHashes hashes)
       throws InterruptedException {
     try {
@@ -167,11 +168,11 @@ public final class ImageSender {
         case Message.Committed committed -> committed;
         case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
         case Message other ->
-            throw new IOException("the receiver of an image answered " + other.words());
+            throw new IOException("unexpected reply from the image receiver: " + other.words());
       };
     } catch (ExecutionException e) {
       if (e.getCause() instanceof IOException io) throw io;
-      throw new IOException("the receiver's answers cannot be read", e.getCause());
+      throw new IOException("cannot read the receiver's replies", e.getCause());
     }
   }
 }

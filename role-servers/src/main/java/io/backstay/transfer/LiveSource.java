@@ -8,19 +8,20 @@ import java.nio.ByteBuffer;
 
 /**
  * The current data of a volume. The checksums are computed here ({@link Range#of}), directly from
- * the memory into which the device was read.
+ * the read buffer.
  */
 public final class LiveSource implements RangeSource {
   private final BlockDevice device;
   private final long sizeBytes;
 
   /**
-   * @param sizeBytes size of the volume, at most that of the device
+   * @param sizeBytes size of the volume; must not exceed the device size
    */
   public LiveSource(BlockDevice device, long sizeBytes) {
     if (sizeBytes > device.sizeBytes()) {
       throw new IllegalArgumentException(
-          "a volume of %d bytes on a device of %d".formatted(sizeBytes, device.sizeBytes()));
+          "a volume of %d bytes does not fit on a device of %d bytes"
+              .formatted(sizeBytes, device.sizeBytes()));
     }
     this.device = device;
     this.sizeBytes = sizeBytes;
@@ -54,14 +55,14 @@ public final class LiveSource implements RangeSource {
     }
   }
 
-  /** Number of bytes to read: if the device is larger than the volume, complete blocks. */
+  /** Bytes to read, rounded up to whole blocks if the device is larger than the volume. */
   private int readable(long offset, int length) {
     int alignment = device.alignmentBytes();
     int whole = (length + alignment - 1) / alignment * alignment;
     return (int) Math.min(whole, device.sizeBytes() - offset);
   }
 
-  /** Reads a range. After an error, finds the unreadable block, so that the message can name it. */
+  /** Reads a range. On failure, locates the unreadable block for the error message. */
   private void readNaming(long offset, ByteBuffer buffer) throws IOException {
     int length = buffer.remaining();
     try {

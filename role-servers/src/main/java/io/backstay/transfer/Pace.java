@@ -5,9 +5,9 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** Limits the rate of a flow by delays. For one thread at a time. */
+/** Limits the rate of a flow by inserting delays. Not thread-safe. */
 public final class Pace {
-  /** After a pause, a flow may be this much faster, so that short pauses do not reduce the rate. */
+  /** After a pause, a flow may make up this much time, so short pauses do not lower the rate. */
   private static final long CREDIT_NANOS = 100_000_000;
 
   private static final long LOOK_NANOS = 500_000_000;
@@ -24,8 +24,7 @@ public final class Pace {
   }
 
   /**
-   * @param bytesPerSecondMax read regularly, so that a changed limit applies at once; 0 means no
-   *     limit
+   * @param bytesPerSecondMax polled, so that a changed limit applies immediately; 0 means no limit
    */
   public Pace(Time time, LongSupplier bytesPerSecondMax) {
     this.time = time;
@@ -38,10 +37,7 @@ public final class Pace {
     await(bytes, () -> false);
   }
 
-  /**
-   * As {@link #await(long)}, but returns early if the flow is over: with a low rate, a large range
-   * may take minutes.
-   */
+  /** Like {@link #await(long)}, but returns early if the flow ends; a wait can take minutes. */
   public void await(long bytes, BooleanSupplier over) throws InterruptedException {
     long rate = bytesPerSecondMax.getAsLong();
     if (rate == 0) return;

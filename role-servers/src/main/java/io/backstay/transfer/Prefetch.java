@@ -33,7 +33,7 @@ final class Prefetch implements AutoCloseable {
     time.fork("prefetch", () -> pump(from));
   }
 
-  /** The next range, which belongs to the caller. Empty after the last one. */
+  /** Returns the next range, which the caller then owns. Empty after the last range. */
   Optional<Range> next() throws IOException, InterruptedException {
     if (ended) return Optional.empty();
     try {
@@ -53,8 +53,8 @@ final class Prefetch implements AutoCloseable {
         for (long at = from; at < source.sizeBytes() && !closed; ) at = step(at);
         put(finished(Optional::empty));
       } catch (IOException | RuntimeException | Error e) {
-        // This includes bugs and a lack of memory: the thread that waits for the next range must
-        // get the error.
+        // Catch bugs and out-of-memory errors too, because the thread waiting for the next range
+        // must receive the error.
         put(failed(e));
       }
     } catch (InterruptedException e) {
@@ -62,10 +62,7 @@ final class Prefetch implements AutoCloseable {
     }
   }
 
-  /**
-   * Begins to read at {@code at}, or skips what is known to be zero or unchanged; answers where to
-   * go on.
-   */
+  /** Starts a read at {@code at}, or skips zero or unchanged data. Returns the next offset. */
   private long step(long at) throws IOException, InterruptedException {
     long changed = source.nextChange(at);
     if (changed > at) {
@@ -102,7 +99,6 @@ final class Prefetch implements AutoCloseable {
     if (closed) drain();
   }
 
-  /** Releases the ranges that were read ahead. */
   @Override
   public void close() {
     closed = true;

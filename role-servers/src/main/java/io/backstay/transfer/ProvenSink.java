@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Writes an image to a device and reads it back. Data count as durable only if the device returns
- * them unchanged (rule P12).
+ * Writes an image to a device and reads it back. Data counts as durable only if the device returns
+ * it unchanged (rule P12).
  */
 public final class ProvenSink implements RangeSink {
   private static final int[] ALL_ZERO = {};
@@ -26,14 +26,14 @@ public final class ProvenSink implements RangeSink {
   private final ConcurrentSkipListMap<Long, Written> written = new ConcurrentSkipListMap<>();
 
   /**
-   * @param checksums of the blocks in {@code dataBlocks}; the other blocks are zero
+   * @param checksums one for each block in {@code dataBlocks}; the other blocks are zero
    */
   private record Written(long end, int dataBlocks, int[] checksums) {}
 
   /**
    * @param device opened for direct IO, so that reads come from the disk and not from the page
    *     cache
-   * @param transfer gets the proven progress
+   * @param transfer receives the verified progress
    */
   public ProvenSink(BlockDevice device, Transfer transfer) {
     this.device = device;
@@ -59,36 +59,36 @@ public final class ProvenSink implements RangeSink {
     device.flush();
     for (Map.Entry<Long, Written> one : written.headMap(upTo).entrySet()) {
       long offset = one.getKey();
-      Written its = one.getValue();
-      if (its.dataBlocks == 0) requireZeroes(offset, its.end);
-      else requireSame(offset, its);
+      Written ownWritten = one.getValue();
+      if (ownWritten.dataBlocks == 0) requireZeroes(offset, ownWritten.end);
+      else requireSame(offset, ownWritten);
       written.remove(offset);
     }
     transfer.durable(upTo);
   }
 
-  private void requireSame(long offset, Written its) throws IOException {
-    ByteBuffer found = read(offset, its.end);
-    boolean isSame = DataBlocks.in(found) == its.dataBlocks;
+  private void requireSame(long offset, Written written) throws IOException {
+    ByteBuffer found = read(offset, written.end);
+    boolean isSame = DataBlocks.in(found) == written.dataBlocks;
     if (isSame) {
       int bytes = 0;
       for (int i = 0; i < Payload.blocks(found.remaining()); i++)
-        if ((its.dataBlocks >>> i & 1) == 1)
+        if ((written.dataBlocks >>> i & 1) == 1)
           bytes += Math.min(Payload.CHECKSUM_BLOCK, found.remaining() - i * Payload.CHECKSUM_BLOCK);
-      DataBlocks.moveTogether(found, its.dataBlocks);
-      isSame = Arrays.equals(Payload.checksumsOf(found.slice(0, bytes)), its.checksums);
-      transfer.moved(its.end, bytes);
+      DataBlocks.moveTogether(found, written.dataBlocks);
+      isSame = Arrays.equals(Payload.checksumsOf(found.slice(0, bytes)), written.checksums);
+      transfer.moved(written.end, bytes);
     }
-    if (!isSame) throw other(offset, its.end);
+    if (!isSame) throw other(offset, written.end);
   }
 
-  /** Fills the volume with zeroes after the end of the image, if the volume is larger. */
+  /** If the volume is larger than the image, fills the remainder with zeroes. */
   public void clearBehind(long imageBytes, long volumeBytes) throws IOException {
     long from = imageBytes - imageBytes % device.alignmentBytes();
     if (volumeBytes > imageBytes) device.zero(from, volumeBytes - from);
   }
 
-  /** To be called when the whole image is durable: proves that the rest of the volume is zero. */
+  /** Call once the whole image is durable. Verifies that the rest of the volume is zero. */
   public void finish(long imageBytes, long volumeBytes) throws IOException {
     int alignment = device.alignmentBytes();
     device.flush();
@@ -96,7 +96,7 @@ public final class ProvenSink implements RangeSink {
   }
 
   /**
-   * @param offset aligned
+   * @param offset must be aligned
    */
   private void requireZeroes(long offset, long end) throws IOException {
     long at = offset;
@@ -118,7 +118,7 @@ public final class ProvenSink implements RangeSink {
 
   private IOException other(long offset, long end) {
     return new IOException(
-        "%s does not return the data that were written between bytes %d and %d"
+        "the data read back from %s differs from what was written between bytes %d and %d"
             .formatted(device, offset, end));
   }
 }

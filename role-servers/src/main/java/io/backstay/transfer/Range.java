@@ -5,7 +5,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 
-/** A range of an image while it is read, sent and written. */
+/** A range of an image on its way from the source to the sink. */
 public sealed interface Range {
   long offset();
 
@@ -19,9 +19,9 @@ public sealed interface Range {
    * Makes a range from its data: finds zero blocks, and computes the hash of the range and the
    * CRC32C of each block.
    *
-   * @param bytes the buffer's remaining bytes; its data blocks are moved together
-   * @param lease lease of the buffer, which the range owns afterwards; for zeroes, and if this
-   *     throws, the caller keeps it
+   * @param bytes the data, from position to limit; the non-zero blocks are compacted in place
+   * @param lease the buffer's lease; the range takes ownership, unless it is all zeroes or this
+   *     method throws
    */
   static Range of(long offset, ByteBuffer bytes, BufferPool.Lease lease) {
     int length = bytes.remaining();
@@ -43,23 +43,23 @@ public sealed interface Range {
   /**
    * A range with data, of at most 1 MiB.
    *
-   * @param payload the blocks of the chunk's set bits, without gaps; belongs to the owner of the
-   *     range
+   * @param payload the blocks whose bits are set in the chunk, packed without gaps; belongs to the
+   *     owner of the range
    */
   record Chunk(Message.ImageChunk chunk, Payload payload) implements Range {
     public Chunk {
       if (payload.sizeBytes() != chunk.payloadBytes()) {
         throw new IllegalArgumentException(
-            "the chunk at %d stands for %d payload bytes and comes with %d"
+            "the chunk at %d declares %d payload bytes but has %d"
                 .formatted(chunk.offset(), chunk.payloadBytes(), payload.sizeBytes()));
       }
     }
 
     /**
-     * The same chunk without blocks that the receiver already has. At least one block stays. The
-     * result owns the payload.
+     * Returns this chunk without the blocks that the receiver already has. At least one block
+     * remains. The result owns the payload.
      *
-     * @param same bit i for block i of the range
+     * @param same bit i is set if the receiver has block i of the range
      */
     Chunk without(int same) {
       int sent = chunk.dataBlocks() & ~same;

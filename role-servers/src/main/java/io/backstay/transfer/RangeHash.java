@@ -11,13 +11,13 @@ import net.openhft.hashing.LongTupleHashFunction;
 
 /**
  * The XXH3-128 of a range, as {@code xxhsum -H2} prints it, computed at the source (rule L10). It
- * detects all accidental changes and needs a third of the time of SHA-256. It does not detect
- * forged data. That is not necessary, because certificates decide who may send (rule K5).
+ * detects all accidental changes and needs a third of the time of SHA-256. It does not need to
+ * detect forged data, because certificates decide who may send (rule K5).
  */
 public final class RangeHash {
   private static final LongTupleHashFunction XXH3 = LongTupleHashFunction.xx128();
 
-  /** Size of the blocks by which a difference between two ranges is located. */
+  /** Block size used to locate a difference between two ranges. */
   public static final int PIECE_BYTES = 4096;
 
   private RangeHash() {}
@@ -26,8 +26,7 @@ public final class RangeHash {
   public static Bytes of(ByteBuffer bytes) {
     long[] low64AndHigh64 = XXH3.newResultArray();
     if (bytes.isDirect()) {
-      // The library can read buffers only through internals of the JDK, but it can read memory by
-      // address.
+      // The library needs JDK internals to read a buffer, but not to read memory by address.
       XXH3.hashMemory(MemorySegment.ofBuffer(bytes).address(), bytes.remaining(), low64AndHigh64);
       Reference.reachabilityFence(bytes);
     } else {
@@ -38,12 +37,12 @@ public final class RangeHash {
     return Bytes.of(canonical.putLong(low64AndHigh64[1]).putLong(low64AndHigh64[0]).array());
   }
 
-  /** Hash of a whole range, from its data blocks. */
+  /** Computes the hash of a whole range from its data blocks. */
   public static Bytes of(ImageChunk chunk, ByteBuffer dataBlocks) {
     return of(whole(chunk, dataBlocks));
   }
 
-  /** All bytes of a range, from its data blocks. */
+  /** Rebuilds the whole range from its data blocks. */
   public static ByteBuffer whole(ImageChunk chunk, ByteBuffer dataBlocks) {
     if (chunk.payloadBytes() == chunk.lengthBytes()) return dataBlocks;
     ByteBuffer whole = ByteBuffer.allocate(chunk.lengthBytes());

@@ -3,32 +3,29 @@ package io.backstay.transfer;
 import io.backstay.seam.BufferPool;
 import java.io.IOException;
 
-/**
- * An image that can be read in ranges: a live volume or a stored image. Any thread may read at any
- * time.
- */
+/** A live volume or stored image that can be read in ranges, by any thread at any time. */
 public interface RangeSource {
   long sizeBytes();
 
   /**
-   * First multiple of 1 MiB at or after {@code offset} whose range may differ from what the
-   * receiver has; {@link #sizeBytes()} if none does.
+   * The offset of the first range at or after {@code offset} that may differ from the receiver's
+   * copy. Returns a multiple of 1 MiB, or {@link #sizeBytes()} if there is no such range.
    */
   default long nextChange(long offset) {
     return offset;
   }
 
   /**
-   * First multiple of 1 MiB at or after {@code offset} whose range may hold data; {@link
-   * #sizeBytes()} if none does.
+   * The offset of the first range at or after {@code offset} that may contain data. Returns a
+   * multiple of 1 MiB, or {@link #sizeBytes()} if there is no such range.
    */
   long nextData(long offset) throws IOException;
 
   /**
    * Reads the range that begins at {@code offset}, a multiple of 1 MiB.
    *
-   * @param lease owned by this method; released at once for zeroes or if this throws, otherwise
-   *     together with the payload
+   * @param lease owned by this method from now on; released with the payload, or immediately if the
+   *     range is all zeroes or the read fails
    */
   Range read(long offset, BufferPool.Lease lease) throws IOException;
 }

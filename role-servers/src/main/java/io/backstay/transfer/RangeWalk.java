@@ -6,7 +6,7 @@ import io.backstay.seam.Time;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Reads a whole image without storing it, to verify it. */
+/** Verifies a whole image by reading it, without storing the data. */
 public final class RangeWalk {
   private final Time time;
   private final BufferPool pool;
@@ -21,8 +21,8 @@ public final class RangeWalk {
   }
 
   /**
-   * Reads everything from {@code from} on. Returns the end. Errors of the source are thrown in
-   * address order.
+   * Reads everything starting at {@code from} and returns the end offset. Source errors are thrown
+   * in address order.
    */
   public long walk(RangeSource source, long from)
       throws RefusedException, IOException, InterruptedException {

@@ -14,15 +14,15 @@ import java.util.concurrent.locks.Condition;
 import java.util.function.LongConsumer;
 
 /**
- * Writes ranges that come in address order, several at a time, and makes them durable in order.
+ * Accepts ranges in address order, writes several in parallel, and makes them durable in order.
  *
  * <p>The durable part always begins at the first byte: a range counts as complete when it and all
  * ranges before it are written. A second thread regularly flushes the complete part and records the
- * position (rule K3). Only then does it report the position. So the sender may discard everything
- * below a reported position.
+ * position (rule K3). Only then does it report the position. The sender may therefore discard
+ * everything below a reported position.
  */
 public final class RangeWriter {
-  /** Ranges that are written in parallel. */
+  /** Number of ranges that are written in parallel. */
   private static final int IN_FLIGHT = 6;
 
   private final Time time;
@@ -52,8 +52,8 @@ public final class RangeWriter {
   }
 
   /**
-   * @param from the first range begins here; everything below it is durable already
-   * @param durableListener gets each new durable position, from the flushing thread
+   * @param from offset of the first range; everything below it is already durable
+   * @param durableListener called on the flushing thread with each new durable position
    */
   public RangeWriter(
       Time time,
@@ -72,7 +72,7 @@ public final class RangeWriter {
     this.flusher = time.fork("flush", this::flushUntilFinished);
   }
 
-  /** The required offset of the next range. */
+  /** The offset at which the next range must start. */
   public long position() {
     try (var _ = lock.hold()) {
       return accepted;
@@ -127,8 +127,8 @@ public final class RangeWriter {
   }
 
   /**
-   * Releases the memory before it reports the range as written. So all buffers are back when the
-   * writer is closed.
+   * Releases the memory before reporting the range as written, so that all buffers have been
+   * returned when the writer is closed.
    */
   private void write(Slot slot, Range.Chunk data) {
     write(
@@ -147,7 +147,7 @@ public final class RangeWriter {
     } catch (IOException | RuntimeException e) {
       settle(slot, Optional.of(e));
     } catch (Error e) { // out of memory, for example: the waiting thread must get the error
-      settle(slot, Optional.of(new IllegalStateException("a range cannot be written", e)));
+      settle(slot, Optional.of(new IllegalStateException("cannot write a range", e)));
       throw e;
     }
   }
@@ -191,8 +191,8 @@ public final class RangeWriter {
   }
 
   /**
-   * After a failed flush, no other flush is tried: it would succeed although the data of the failed
-   * one are lost (rule L3). Data that were not durable before are sent again.
+   * A failed flush is never retried: the retry would succeed even though data was lost (rule L3).
+   * Data that was not yet durable is sent again.
    */
   private void flushUntilFinished() {
     try {

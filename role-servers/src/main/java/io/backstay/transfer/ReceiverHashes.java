@@ -11,10 +11,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.locks.Condition;
 
-/**
- * The hashes and checksums that the receiver of an image sends for its existing ranges (rules X5
- * and H4).
- */
+/** The hashes and checksums that the receiver sends for ranges it already has (rules X5, H4). */
 final class ReceiverHashes {
   private static final int CHECKSUMS_BYTES =
       ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK * Integer.BYTES;
@@ -22,7 +19,7 @@ final class ReceiverHashes {
   private final Guard lock = new Guard();
   private final Condition heard = lock.newCondition();
 
-  /** Received messages by their first range. The receiver may be far ahead. */
+  /** Received messages, keyed by first range. The receiver may be far ahead of the sender. */
   private final TreeMap<Long, Told> told = new TreeMap<>();
 
   /** Hashes below this offset are no longer needed. */
@@ -50,15 +47,15 @@ final class ReceiverHashes {
   /**
    * A range that the receiver has.
    *
-   * @param checksums CRC32C of each of its blocks; empty if a different range must be sent
-   *     completely
+   * @param checksums CRC32C of each of its blocks; empty if the range must be sent whole when it
+   *     differs
    */
   record Has(Bytes hash, Optional<ByteBuffer> checksums) {
     boolean isSame(Range.Chunk data) {
       return hash.equals(data.chunk().sourceHash());
     }
 
-    /** The equal blocks of a different range: bit i if block i has the same checksum. */
+    /** Compares a changed range block by block: bit i is set if block i has the same checksum. */
     int sameBlocks(Range.Chunk data) {
       if (checksums.isEmpty()) return 0;
       int same = 0;
@@ -85,7 +82,6 @@ final class ReceiverHashes {
     }
   }
 
-  /** The hashes of the ranges below this offset are not needed. */
   void skip(long below) {
     try (var _ = lock.hold()) {
       asked = below;
@@ -94,7 +90,6 @@ final class ReceiverHashes {
     }
   }
 
-  /** The receiver sends no more hashes. */
   void end() {
     try (var _ = lock.hold()) {
       over = true;
@@ -103,8 +98,8 @@ final class ReceiverHashes {
   }
 
   /**
-   * The receiver's range at this offset. To be called in address order. Empty if the receiver left
-   * it out, or no more hashes arrive.
+   * The receiver's hashes for the range at this offset. Call in address order. Empty if the
+   * receiver omitted the range or will send no more hashes.
    */
   Optional<Has> take(long offset) throws InterruptedException {
     try (var _ = lock.holdInterruptibly()) {

@@ -8,7 +8,7 @@ public final class SourceUnreadableException extends IOException {
   private final long offset;
 
   public SourceUnreadableException(long offset, IOException cause) {
-    super("offset %d cannot be read: %s".formatted(offset, cause.getMessage()), cause);
+    super("cannot read at offset %d: %s".formatted(offset, cause.getMessage()), cause);
     this.offset = offset;
   }
 

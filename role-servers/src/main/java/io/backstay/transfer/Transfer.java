@@ -2,11 +2,9 @@ package io.backstay.transfer;
 
 import io.backstay.model.RefusedException;
 
-/**
- * The operation for which an image is transferred: it gets the progress and can stop the transfer.
- */
+/** The operation that owns an image transfer. It receives progress and can stop the transfer. */
 public interface Transfer {
-  /** For a part of a transfer whose progress another part reports. */
+  /** Ignores progress. Use it when another part of the transfer already reports progress. */
   Transfer UNHEARD =
       new Transfer() {
         @Override
@@ -19,10 +17,7 @@ public interface Transfer {
         public void checkpoint() {}
       };
 
-  /**
-   * Called when the data of one range, which ends at {@code upTo}, were sent or given to the
-   * writer.
-   */
+  /** Called when the range that ends at {@code upTo} has been sent or handed to the writer. */
   void moved(long upTo, long bytes);
 
   /** Called when everything below {@code upTo} is durable at the receiver. */
@@ -30,7 +25,7 @@ public interface Transfer {
 
   /**
    * @throws RefusedException if the operation was cancelled, superseded or parked, or if its server
-   *     stops
+   *     is stopping
    */
   void checkpoint() throws RefusedException;
 }

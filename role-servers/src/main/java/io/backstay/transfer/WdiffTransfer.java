@@ -16,17 +16,17 @@ import java.io.IOException;
 import java.util.function.BooleanSupplier;
 
 /**
- * Sends diffs to an archive, one after the other. {@link Message.OpenWdiffs} shows the messages.
+ * Sends diffs to an archive, one after the other. See {@link Message.OpenWdiffs} for the protocol.
  *
- * @param stopped whether to stop; checked while it waits for its rate limit
+ * @param stopped whether to stop; checked while waiting for the rate limit
  */
 public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, BooleanSupplier stopped) {
-  /** Opens the data of a wdiff when they are needed. */
+  /** Opens the data of a wdiff on demand. */
   public interface File {
     BlockDevice open() throws IOException;
   }
 
-  /** Offers a diff and sends it if the archive wants it. Returns the archive's last answer. */
+  /** Offers a diff and sends it if the archive wants it. Returns the archive's last response. */
   public WdiffVerdict offer(DiffSidecar sidecar, File file)
       throws RefusedException, IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffOffer(Bytes.of(sidecar.encode()))));
@@ -35,7 +35,7 @@ public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, Boolean
     try {
       send(file, sidecar.fileBytes());
     } catch (ChannelClosedException e) {
-      // The archive's last message says why it closed, if it has arrived.
+      // If the archive's last message has arrived, it explains why the connection was closed.
     }
     verdict = verdict(sidecar);
     if (verdict.verdict() == WdiffVerdict.Verdict.ACCEPT)
@@ -53,7 +53,7 @@ public record WdiffTransfer(Channel channel, BufferPool pool, Pace pace, Boolean
       case Message.Answer(Reply.Refused refused) -> throw new RefusedException(refused.refusal());
       case Message other ->
           throw new IOException(
-              "%s was answered with %s".formatted(sidecar.diff(true), other.words()));
+              "unexpected reply to %s: %s".formatted(sidecar.diff(true), other.words()));
     };
   }
 

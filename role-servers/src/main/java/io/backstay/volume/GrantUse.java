@@ -12,13 +12,11 @@ import io.backstay.wire.Command;
 import java.util.Optional;
 
 /**
- * Checks the operator's grant that each destructive step needs. A grant allows one step of one run,
- * once (rules K5, U3).
+ * Checks the operator's grant, which every destructive step requires. A grant allows one step of
+ * one run, once (rules K5, U3).
  */
 public record GrantUse(RoleParts parts) {
-  /**
-   * As {@link #use(VolumeMetadata, Command.Start, String, String)}, for the removal of the volume.
-   */
+  /** As {@link #use(VolumeMetadata, Command.Start, String, String)}, for removing the volume. */
   public <M extends VolumeMetadata<M>> M use(M before, Command.Start start, Work.ClearVolume clear)
       throws RefusedException {
     return use(before, start, "clear-volume", clear.target());
@@ -40,28 +38,32 @@ public record GrantUse(RoleParts parts) {
             .orElseThrow(() ->
                 new RefusedException(
                     Refusal.of(
-                            RefusalCode.GRANT_REQUIRED, "destroying data needs an operator's grant")
+                            RefusalCode.GRANT_REQUIRED,
+                            "destroying data requires an operator's grant")
                         .attempted("%s %s %s".formatted(command, before.volume(), target).strip())
-                        .next("use the backstay command, which signs one")));
+                        .next("use the backstay command, which signs the authorisation")));
     Grant grant = parts.grants().check(signed, command, before.volume(), target, start.operation());
     requireSameVolume(before, grant);
     if (before.ledger().hasUsed(grant.nonce())) {
       throw new RefusedException(
           RefusalCode.NOT_AUTHORISED,
-          "this grant was already used; repeat the command, which signs a new one");
+          "this grant has already been used; rerun the command to sign a new one");
     }
     return before.with(before.ledger().using(grant.nonce(), grant.expiry(), parts.time().now()));
   }
 
-  /** Another volume may have got the name of the one that the operator meant. */
+  /** Since the grant was signed, the name may have been reused for another volume. */
   private static void requireSameVolume(VolumeMetadata<?> volume, Grant grant)
       throws RefusedException {
     Optional<Long> born = volume.record().flatMap(ProtectionRecord::born);
     if (born.isEmpty() || grant.born().isEmpty() || born.equals(grant.born())) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.NOT_AUTHORISED, "the grant is for an earlier volume of this name")
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED, "the grant is for an earlier volume with the same name")
             .attempted("%s of %s".formatted(grant.command(), volume.volume()))
-            .found("volume %d, a grant for %d".formatted(born.get(), grant.born().get()))
-            .next("repeat the command if you mean the present one"));
+            .found(
+                "this is volume %d, but the grant is for volume %d"
+                    .formatted(born.get(), grant.born().get()))
+            .next("to act on the current volume, rerun the command"));
   }
 }

@@ -12,47 +12,43 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The operations of a server for one volume, newest first.
+ * A server's operations on one volume, newest first.
  *
- * @param epoch the highest epoch so far; commands with a lower one are fenced (rule K2)
- * @param nonces nonces of used grants (rule K5), with the time after which they may be forgotten
- * @param neverStarted operations that were cancelled before their start arrived, newest first
+ * @param epoch the highest epoch so far; commands with a lower epoch are fenced (rule K2)
+ * @param nonces nonces of used grants (rule K5), each with the time after which it may be forgotten
+ * @param neverStarted operations that were cancelled before their start command arrived, newest
+ *     first
  */
 public record Ledger(
     long epoch, List<LedgerEntry> entries, List<UsedGrant> nonces, List<Tombstone> neverStarted) {
-  /** Results are kept for this time, to answer a repeated start (rule K3). */
+  /** How long results are kept, so that a repeated start command can return them (rule K3). */
   static final Duration KEPT = Duration.ofDays(30);
 
   /**
-   * Maximum number of entries for operations that may be repeated without harm. Each change writes
-   * the whole ledger, so 30 days of a snapshot every minute would make each change slow.
+   * Maximum number of entries for operations that are safe to repeat. Each change rewrites the
+   * whole ledger, which would be slow with 30 days of once-a-minute snapshots.
    */
   static final int REPEATABLE_MAX = 100;
 
   /**
-   * Maximum number of entries for full and hash backups; 30 days of hourly ones would be 720. The
-   * start of an older backup is fenced by its epoch (rule K2).
+   * Maximum number of entries for full and hash backups; 30 days of hourly backups would need 720.
+   * If a dropped backup's start command is repeated, it is fenced by its old epoch (rule K2).
    */
   static final int BACKUPS_MAX = 50;
 
   /**
-   * Number of entries for backups, and for repeatable operations, that stay when a volume is
-   * cleared, because their runs may still ask for the result. The ledger of a cleared volume stays
-   * for ever.
+   * How many backup entries and how many repeatable entries survive a clear, because their runs may
+   * still request the result. A cleared volume's ledger is kept forever.
    */
   static final int CLEARED_MAX = 5;
 
-  /**
-   * This number of entries is kept even if they look old, because the clock may have been changed.
-   */
+  /** Minimum number of entries to keep regardless of age, in case the clock was changed. */
   static final int KEPT_MIN = 50;
 
-  /**
-   * This number of restore drills is kept, however old: more than a year of weekly ones (rule P17).
-   */
+  /** Number of restore drills kept regardless of age: over a year of weekly drills (rule P17). */
   static final int DRILLS_MAX = 60;
 
-  /** More cancels of unknown operations than this within 30 days must be the error of a program. */
+  /** More cancellations of unknown operations than this within 30 days indicates a bug. */
   static final int TOMBSTONES_MAX = 256;
 
   public static final Ledger EMPTY = new Ledger(0, List.of(), List.of(), List.of());
@@ -60,7 +56,7 @@ public record Ledger(
   /** A used grant. */
   public record UsedGrant(String nonce, Instant expiry) {}
 
-  /** An operation that was cancelled before its start arrived. The late start must not begin it. */
+  /** An operation cancelled before its start command arrived. A late command must not start it. */
   public record Tombstone(String operation, Instant cancelled) {}
 
   public Ledger {
@@ -75,8 +71,8 @@ public record Ledger(
 
   /**
    * Replaces the entry, or adds it as the newest one. Removes entries that ended more than 30 days
-   * ago, and the oldest backups and operations that may be repeated. The last successful
-   * verification always stays, because it shows whether a schedule is late (rule S3).
+   * ago, as well as excess backups and repeatable operations. The last successful verification is
+   * always kept, because it shows whether a schedule is late (rule S3).
    */
   Ledger with(LedgerEntry entry, Instant now) {
     List<LedgerEntry> next = new ArrayList<>();
@@ -106,7 +102,7 @@ public record Ledger(
     return entry.work() instanceof Work.FullBackup || entry.work() instanceof Work.HashBackup;
   }
 
-  /** The kinds of the operations that are running. */
+  /** The kinds of operations currently running. */
   public List<OperationKind> kindsRunning() {
     return entries.stream()
         .filter(entry -> entry.state() == State.RUNNING)
@@ -117,7 +113,7 @@ public record Ledger(
   private static boolean isProof(LedgerEntry entry) {
     WorkResult result = entry.result().orElse(null);
     return result instanceof WorkResult.Verified
-        || result instanceof WorkResult.SourceVerified its && its.proven();
+        || result instanceof WorkResult.SourceVerified verified && verified.proven();
   }
 
   private static boolean isDrill(LedgerEntry entry) {
@@ -128,22 +124,22 @@ public record Ledger(
     return entry.state() == State.RUNNING || entry.state() == State.PARKED;
   }
 
-  /** The same ledger with at least this epoch. */
+  /** A copy of this ledger whose epoch is raised to at least the given value. */
   public Ledger raised(long atLeast) {
     return new Ledger(Math.max(epoch, atLeast), entries, nonces, neverStarted);
   }
 
-  /** Without operations that run, or could continue. */
+  /** A copy of this ledger without the running or resumable operations. */
   public Ledger ended() {
     return new Ledger(
         epoch, entries.stream().filter(entry -> !isLive(entry)).toList(), nonces, neverStarted);
   }
 
   /**
-   * The ledger of a volume that is brought back. Its own operations count again, with the epochs
-   * and used grants of the time in between.
+   * The ledger for a volume recovered after deletion: its own operations, plus the epochs and used
+   * grants recorded while it was deleted.
    *
-   * @param since ledger of the same name since the volume was cleared
+   * @param since the ledger kept under the same name since the volume was cleared
    */
   public Ledger broughtBack(Ledger since) {
     return new Ledger(
@@ -159,8 +155,8 @@ public record Ledger(
   }
 
   /**
-   * Marks a grant as used. Expired grants are refused anyway, so their nonces are removed, except
-   * the newest ones: a clock that was ahead may be set back.
+   * Marks a grant as used. Expired grants are refused anyway, so their nonces are removed. The
+   * newest nonces are always kept, in case the clock is ahead and is later set back.
    */
   public Ledger using(String nonce, Instant expiry, Instant now) {
     int sure = nonces.size() - KEPT_MIN;
@@ -171,14 +167,14 @@ public record Ledger(
     return new Ledger(epoch, entries, next, neverStarted);
   }
 
-  /** Whether the operation was cancelled before its start arrived. */
+  /** Whether the operation was cancelled before its start command arrived. */
   boolean isBuried(String operation) {
     return neverStarted.stream().anyMatch(buried -> buried.operation().equals(operation));
   }
 
   /**
-   * Marks an operation so that it never begins. Removes marks that are older than 30 days, except
-   * the newest ones.
+   * Blocks an operation from ever starting. Removes tombstones older than 30 days, except the most
+   * recent ones.
    */
   Ledger burying(String operation, Instant now) {
     if (isBuried(operation)) return this;

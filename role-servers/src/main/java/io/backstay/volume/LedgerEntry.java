@@ -4,6 +4,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
 import io.backstay.model.RequestingRun;
+import io.backstay.model.Waiting;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
@@ -14,14 +15,14 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * One operation in the ledger of a volume, with its state and result. It is committed in the same
- * metadata write as its effect (rule K3).
+ * One operation in the ledger of a volume, with its state and result. The entry is committed in the
+ * same metadata write as the operation's effect (rule K3).
  *
  * @param operation original run id + "/" + step
- * @param work as it was started; its grant is checked once, and is ignored when two works are
+ * @param work the original request; its grant is checked once, and is ignored when requests are
  *     compared
- * @param epoch of the run's reservation; 0 if the operation uses a hold instead
- * @param asker the run that sent the last start
+ * @param epoch the epoch of the run's reservation; 0 if the operation uses a hold instead
+ * @param asker the run that sent the last start command
  * @param result present when DONE
  * @param refusal present when REFUSED
  */
@@ -40,9 +41,10 @@ public record LedgerEntry(
   /**
    * Byte counts as in {@link OperationReport}.
    *
-   * @param movedUpTo all data before this offset were transferred at least once; further transfers
-   *     there are repetitions
-   * @param startedAt begin of the first attempt; above 0 if it continued a partial image
+   * @param movedUpTo all data before this offset has been transferred at least once; further
+   *     transfers below it are repeats
+   * @param startedAt offset at which the first attempt started; above 0 if it resumed a partial
+   *     image
    */
   public record Progress(
       long bytesDone,
@@ -116,12 +118,12 @@ public record LedgerEntry(
         Optional.of(why));
   }
 
-  /** A number that grows with durable progress, also across restarts (rule G6). */
+  /** A number that increases with durable progress, even across restarts (rule G6). */
   long position() {
     return countsFromZero() ? changed.toEpochMilli() : progress.bytesDone();
   }
 
-  /** Whether each attempt counts its bytes from zero, although it only does what is left. */
+  /** Whether each attempt counts bytes from zero, even though it does only the remaining work. */
   boolean countsFromZero() {
     return switch (work.kind()) {
       case MERGE, RETAIN, REPLICATE -> true;
@@ -145,7 +147,7 @@ public record LedgerEntry(
       String volume,
       String server,
       String step,
-      Optional<String> waiting,
+      Optional<Waiting> waiting,
       Optional<OperationReport.Obstacle> obstacle) {
     return new OperationReport(
         operation,
@@ -168,9 +170,9 @@ public record LedgerEntry(
   }
 
   /**
-   * Whether this is the failure of another run than the asking one, for example before a reset.
-   * Then its cause may have been removed, and the work is done again. Another attempt of the same
-   * run gets the answer that it missed.
+   * Whether this entry records the failure of a run other than the asking one, such as one from
+   * before a reset. The cause may since have been fixed, so the work is repeated. A retry by the
+   * same run just gets the response it missed.
    */
   boolean isFailureOfEarlierRun(RequestingRun asking) {
     return (state == State.REFUSED || state == State.CANCELLED) && !asker.equals(asking);

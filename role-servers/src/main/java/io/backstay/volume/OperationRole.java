@@ -10,21 +10,20 @@ import java.io.IOException;
 import java.util.Collection;
 
 /**
- * The part of {@link Operations} that depends on the role: decides whether work may begin, and does
- * it.
+ * The role-specific part of {@link Operations}: decides whether work may start, and performs it.
  *
  * @param <M> the role's metadata
  */
 public interface OperationRole<M extends VolumeMetadata<M>> {
   /**
-   * Called before {@link #admit}, without any lock, for work that has passed the fence: ends older
-   * transfers that would be in its way.
+   * Stops older transfers that would block the work. Called without any lock, after the work has
+   * passed the fence and before {@link #admit}.
    */
   default void prepare(Command.Start start)
       throws RefusedException, IOException, InterruptedException {}
 
   /**
-   * Assigns the work to its task. This is the complete list of a role's operations.
+   * Selects the task that performs the work. This method lists all of a role's operations.
    *
    * @throws RefusedException {@code unsupported} for work of another role
    */
@@ -32,11 +31,11 @@ public interface OperationRole<M extends VolumeMetadata<M>> {
 
   static RefusedException notHere(String role, Work work) {
     return new RefusedException(
-        RefusalCode.UNSUPPORTED, "%s does not do %s".formatted(role, work.kind().word()));
+        RefusalCode.UNSUPPORTED, "%s does not support %s".formatted(role, work.kind().word()));
   }
 
   /**
-   * Checks that the work may begin, first with the role's state table.
+   * Checks that the work may start, consulting the role's state table first.
    *
    * @param running operations that are running on the volume
    * @return the metadata to commit together with the ledger entry
@@ -45,8 +44,8 @@ public interface OperationRole<M extends VolumeMetadata<M>> {
       throws RefusedException, IOException;
 
   /**
-   * One attempt at the work, on its own thread. After an IOException or a refusal of class retry,
-   * there is another attempt after a delay. It continues where the durable progress ends.
+   * Makes one attempt at the work, on a dedicated thread. After an IOException or a retryable
+   * refusal, the next attempt starts after a delay and resumes from the durable progress.
    */
   default Conclusion<M> attempt(RunningOperation operation)
       throws RefusedException, IOException, InterruptedException {
@@ -58,7 +57,7 @@ public interface OperationRole<M extends VolumeMetadata<M>> {
     try {
       return assign(entry.work()).givenUp(before, entry);
     } catch (RefusedException e) {
-      return before; // its work never began
+      return before; // the work never started
     }
   }
 
@@ -68,10 +67,10 @@ public interface OperationRole<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * The result, and the change of the metadata that is committed together with it.
+   * The result, and the metadata change that is committed with it.
    *
-   * @param cleanup run after the commit, to delete files that are not needed any more; after a
-   *     crash, the next start deletes them
+   * @param cleanup runs after the commit to delete obsolete files; after a crash, those files are
+   *     deleted at the next startup
    */
   record Conclusion<M>(WorkResult result, Effect<M> effect, Runnable cleanup) {
     public Conclusion(WorkResult result, Effect<M> effect) {
@@ -79,7 +78,7 @@ public interface OperationRole<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** A change of the metadata. If it fails, there is another attempt. */
+  /** A change to the metadata. If it fails, the operation is retried. */
   interface Effect<M> {
     M on(M before) throws IOException;
   }

@@ -37,20 +37,20 @@ import org.slf4j.LoggerFactory;
  * Runs the operations of one server, such as a backup or a restore: start, watch, cancel, park and
  * resume (rule K3).
  *
- * <p><b>Start.</b> All operations begin with {@link #start}. For a known id, it attaches to the
- * operation or returns its result. A new operation must pass the fence (rule K2), the state table
- * and the role's own checks. It is durable in the ledger before its first step.
+ * <p><b>Start.</b> All operations begin with {@link #start}. For a known id, that method attaches
+ * to the operation or returns its result. A new operation must pass the fence (rule K2), the state
+ * table and the role's own checks. It is durable in the ledger before its first step.
  *
  * <p><b>The thread of an operation</b> ({@link RetryLoop}) repeats attempts until there is a
- * result, a final refusal, or a request to stop. The operation continues without a watcher for
- * {@link #PARK_AFTER}.
+ * result, a final refusal, or a request to stop. If nobody is watching, the operation continues for
+ * up to {@link #PARK_AFTER}.
  *
  * <p><b>A restart</b> resumes each entry that is RUNNING ({@link #resume}), from its durable
- * progress, unless its run was cancelled meanwhile. If the server keeps dying, {@link CrashGuard}
- * delays it (rule G6).
+ * progress, unless its run was cancelled meanwhile. If the server keeps crashing, {@link
+ * CrashGuard} delays the operation (rule G6).
  */
 public final class Operations<M extends VolumeMetadata<M>> {
-  /** An operation that was not watched for this time is parked (rule K3). */
+  /** An operation is parked after going unwatched for this long (rule K3). */
   static final Duration PARK_AFTER = Duration.ofMinutes(30);
 
   private static final Logger LOG = LoggerFactory.getLogger(Operations.class);
@@ -69,7 +69,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
   private final AtomicLong movedByEnded = new AtomicLong();
 
   /**
-   * @param destroying asked before each attempt at destructive work
+   * @param destroying consulted before each attempt at destructive work
    */
   public Operations(
       RoleParts parts, VolumeStore<M> store, OperationRole<M> role, DestroyCheck destroying) {
@@ -83,7 +83,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     this.stopping = time.gate();
   }
 
-  /** Continues all operations that an earlier process left RUNNING. */
+  /** Resumes all operations that an earlier process left RUNNING. */
   public void resume() {
     for (M volume : store.all()) {
       for (LedgerEntry entry : volume.ledger().entries()) {
@@ -94,7 +94,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     time.fork("park", this::parkUnwatched);
   }
 
-  /** Answers the commands about operations. */
+  /** Handles commands that concern operations. */
   public Reply answer(Command.ForOperations command)
       throws RefusedException, IOException, InterruptedException {
     return switch (command) {
@@ -115,7 +115,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     };
   }
 
-  /** Starts the work, attaches to it, or returns its result. */
+  /** Starts the work, attaches to it if it is running, or returns its result if it has finished. */
   public OperationReport start(Command.Start start)
       throws RefusedException, IOException, InterruptedException {
     ReentrantLock door = doors.computeIfAbsent(start.volume(), name -> new ReentrantLock());
@@ -136,7 +136,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.DIFFERENT_INPUT,
-                  "this operation was started with different parameters")
+                  "this operation was already started with different parameters")
               .attempted("start " + start.operation() + " as " + start.work().kind().word())
               .found(entry.work().withoutGrant().toString()));
     }
@@ -159,8 +159,8 @@ public final class Operations<M extends VolumeMetadata<M>> {
               .next("start a new run"));
     }
     if (start.epoch() > 0) supersede(start);
-    // If the server is stopping, the superseded operation may have stopped only for that reason. It
-    // would continue after the restart.
+    // If the server is stopping, the superseded operation may only have been suspended, and would
+    // resume after the restart.
     requireServing("start " + start.operation());
     role.prepare(start);
     LedgerEntry entry = LedgerEntry.begin(start, time.now());
@@ -178,8 +178,8 @@ public final class Operations<M extends VolumeMetadata<M>> {
 
   /** Refuses a command with a lower epoch than the highest one so far (rule K2). */
   private void fence(Command.Start start) throws RefusedException {
-    // The epochs of such a volume belong to another history.
-    if (Names.isPutAside(start.volume())) return;
+    // A quarantined volume has diverged, so its epochs are not comparable.
+    if (Names.isSetAside(start.volume())) return;
     long seen = store.get(start.volume()).ledger().epoch();
     if (Exclusion.reserves(start.work().kind()) && start.epoch() < seen) {
       throw new RefusedException(
@@ -190,8 +190,8 @@ public final class Operations<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Records the epoch, if the catalog gave it, so that no older operation can begin any more. Then
-   * ends operations with a lower epoch and waits for their end (rule K2).
+   * Records the epoch, if the catalog issued it, so that no older operation can start. Then stops
+   * operations with a lower epoch and waits for them to finish (rule K2).
    */
   private void supersede(Command.Start start)
       throws RefusedException, IOException, InterruptedException {
@@ -206,7 +206,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** Returns the progress. This counts as watching. */
+  /** Returns the progress. A call counts as watching the operation, which prevents parking. */
   public OperationReport watch(String volume, String operation) throws RefusedException {
     RunningOperation live = running.get(operation);
     if (live != null) {
@@ -222,8 +222,9 @@ public final class Operations<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Asks the operation to stop and waits until it has. An ended operation does not change. An
-   * unknown one will never begin: its start may still arrive (rule K3).
+   * Asks the operation to stop and waits until it has stopped. A finished operation is unaffected.
+   * An unknown operation is blocked from ever starting, because its start command may still arrive
+   * (rule K3).
    */
   public OperationReport cancel(String volume, String operation)
       throws RefusedException, IOException, InterruptedException {
@@ -267,12 +268,10 @@ public final class Operations<M extends VolumeMetadata<M>> {
   private static RefusedException unknown(String volume, String operation) {
     return new RefusedException(
         RefusalCode.UNKNOWN_OPERATION,
-        "no operation %s of %s is known here".formatted(operation, volume));
+        "this server has no operation %s for %s".formatted(operation, volume));
   }
 
-  /**
-   * Reads one volume at a time, so that the reports of all ledgers are never in memory together.
-   */
+  /** Reads one volume at a time, so that the reports of all ledgers are never in memory at once. */
   List<OperationReport> select(Command.ListOperations wanted) {
     var selection = new ReportSelection(wanted.which());
     for (M known : store.all())
@@ -296,7 +295,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
   /**
    * Registers the metrics of the operations.
    *
-   * @param more run before each update of the metrics, every few seconds
+   * @param more runs before each update of the metrics, every few seconds
    */
   public void measure(MeterRegistry registry, Runnable more) {
     VolumeMeters.register(registry, this, more, time, stopped);
@@ -312,7 +311,6 @@ public final class Operations<M extends VolumeMetadata<M>> {
     return running.size();
   }
 
-  /** Payload bytes that this process has transferred for its operations. */
   long bytesMoved() {
     return movedByEnded.get()
         + running.values().stream().mapToLong(RunningOperation::bytesMovedHere).sum();
@@ -322,7 +320,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
     return running.values().stream().filter(live -> live.volume().equals(volume));
   }
 
-  /** Stops all operations so that they can continue later. Returns when they have stopped. */
+  /** Stops all operations so that they can resume later. Returns when they have stopped. */
   public void stop() throws InterruptedException {
     stopped.set(true);
     stopping.open();

@@ -8,13 +8,11 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * The reports for one answer. Their number is limited, however many volumes there are (rule G9).
- */
+/** Selects reports for one reply. The limit is the same for any number of volumes (rule G9). */
 final class ReportSelection {
   private static final int NEWEST_MAX = 1000;
 
-  /** More than the number of volumes that fit into a catalog. */
+  /** Larger than the maximum number of volumes in a catalog. */
   private static final int SELECTED_MAX = 10_000;
 
   private final Which which;
@@ -26,7 +24,6 @@ final class ReportSelection {
     this.most = which == Which.NEWEST ? NEWEST_MAX : SELECTED_MAX;
   }
 
-  /** Adds the wanted part of one volume's ledger. */
   void add(List<OperationReport> ledger) {
     wanted(ledger.stream()).forEach(kept::add);
     if (kept.size() > 2 * most) dropOldest();

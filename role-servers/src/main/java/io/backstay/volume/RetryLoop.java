@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs one operation from its ledger entry to its end. It retries, with growing delays while there
- * is no progress, and commits the end together with its effect (rule K3).
+ * Runs one operation from its ledger entry to completion. Retries with increasing delays while
+ * there is no progress, and commits the outcome together with its effect (rule K3).
  */
 final class RetryLoop<M extends VolumeMetadata<M>> {
   private static final Duration RETRY_MIN = Duration.ofMillis(250);
@@ -53,7 +53,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
 
   /**
    * Applies a cancellation that arrived while the server was down. If the catalog is down too, the
-   * operation resumes, and stops when its run reaches the server.
+   * operation keeps running until its run contacts the server.
    */
   void stopIfCancelled(RunningOperation live) {
     try {
@@ -65,9 +65,9 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Repeats attempts until the operation has ended or was stopped.
+   * Retries until the operation finishes or is stopped.
    *
-   * @param ended run after its end, before waiting threads are woken
+   * @param ended runs afterwards, before waiting threads are woken
    */
   void untilOver(RunningOperation live, Runnable ended) {
     try {
@@ -104,11 +104,11 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
                   ? Optional.of(
                       new Obstacle(
                           server,
-                          Refusal.of(RefusalCode.NO_SPACE, "a disk has no space left")
+                          Refusal.of(RefusalCode.NO_SPACE, "no space left on a disk")
                               .found(e.getMessage())
-                              .next("free some space; the run then continues by itself")))
+                              .next("free some space; the run then continues automatically")))
                   : Optional.empty());
-          live.waitFor(String.valueOf(e.getMessage()), delay);
+          live.waitFor(e, delay);
         }
         boolean moved = live.current().progress().bytesDone() > before;
         delay = moved ? RETRY_MIN : Delays.longer(delay, RETRY_MAX);
@@ -122,7 +122,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** Waits if the server has died repeatedly during this operation (rule G6). */
+  /** Waits if the server has crashed repeatedly during this operation (rule G6). */
   private void awaitTurn(RunningOperation live) throws RefusedException, InterruptedException {
     live.checkpoint();
     for (Optional<CrashGuard.Wait> wait; (wait = live.crashes().tryToRun()).isPresent(); ) {
@@ -154,7 +154,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         });
   }
 
-  /** A run that waits for an operator shows the command that approves it (rule U2). */
+  /** The reason to display. Includes the approval command if an operator must approve (rule U2). */
   private static String reason(RunningOperation live, Refusal refusal) {
     String run = live.entry().asker().workflowId();
     return refusal.code() == RefusalCode.PATH_NOT_APPROVED && !run.isEmpty()
@@ -162,10 +162,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         : refusal.message();
   }
 
-  /**
-   * Called before each attempt, because the permission may have ended during a restart of the
-   * server or a long wait.
-   */
+  /** Called before each attempt, because permission may lapse during a restart or a long wait. */
   private void requireMayDestroy(RunningOperation live)
       throws RefusedException, IOException, InterruptedException {
     LedgerEntry entry = live.entry();
@@ -181,15 +178,14 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
   }
 
   private static Refusal damaged(RunningOperation live, DamagedDataException found) {
-    return Refusal.of(RefusalCode.CORRUPT, "stored data are damaged")
+    return Refusal.of(RefusalCode.CORRUPT, "stored data is damaged")
         .attempted("%s of %s".formatted(live.entry().work().kind().word(), live.volume()))
         .found(found.getMessage())
         .next(
-            "backstay heal %s replaces them by the data of another archive"
+            "run 'backstay heal %s' to repair the data from another archive"
                 .formatted(live.volume()));
   }
 
-  /** Commits the result together with its effect. */
   private void conclude(RunningOperation live, OperationRole.Conclusion<M> conclusion)
       throws RefusedException, IOException {
     LedgerEntry done = live.current().done(conclusion.result(), time.now());
@@ -204,8 +200,8 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Tries until the end is recorded, because nothing else would end the operation. Only if the
-   * server stops, the next process has to do this.
+   * Retries until the outcome is recorded, because nothing else would finish the operation. If the
+   * server stops first, the operation is picked up again after the restart.
    */
   private void end(RunningOperation live, Refusal refusal) throws InterruptedException {
     for (Duration delay = RETRY_MIN; ; delay = Delays.longer(delay, RETRY_MAX)) {
@@ -213,9 +209,9 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
         recordEnd(live, refusal);
         return;
       } catch (IOException e) {
-        LOG.warn("{} cannot record its end: {}", live.operation(), e.toString());
+        LOG.warn("{} cannot record its result: {}", live.operation(), e.toString());
         if (live.serverStops()) return;
-        live.waitFor("its end cannot be recorded: " + e.getMessage(), delay);
+        live.waitFor("cannot record the result: " + e.getMessage(), delay);
       }
     }
   }
@@ -259,7 +255,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
     store.update(volume, before -> before.with(before.ledger().with(entry, time.now())));
   }
 
-  /** Records the byte counts regularly, so that they are nearly right after a restart. */
+  /** Records the byte counts regularly, so that they are roughly correct after a restart. */
   void recordProgress(RunningOperation live) {
     LedgerEntry.Progress recorded = live.entry().progress();
     try {
@@ -272,7 +268,7 @@ final class RetryLoop<M extends VolumeMetadata<M>> {
           recorded = now.progress();
           live.crashes().reached(now.position());
         } catch (IOException e) {
-          LOG.warn("{}: its progress cannot be recorded: {}", live.operation(), e.toString());
+          LOG.warn("{}: cannot record progress: {}", live.operation(), e.toString());
         }
       }
     } catch (InterruptedException e) {

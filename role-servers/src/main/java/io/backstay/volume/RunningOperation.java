@@ -4,10 +4,12 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Waiting;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.server.CrashGuard;
 import io.backstay.transfer.Transfer;
+import io.backstay.wire.UnreachableException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -15,17 +17,17 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * A running operation: its progress, the reason why it waits, and the request to stop. It stops
- * only at a {@link #checkpoint}, or when the object for which it waits is closed ({@link
- * #whenStopped}), but never in the middle of a write.
+ * A running operation: its progress, why it is waiting, and any request to stop. It never stops in
+ * the middle of a write, only at a {@link #checkpoint} or when a resource that it is blocked on is
+ * closed ({@link #whenStopped}).
  */
 public final class RunningOperation implements Transfer {
-  /** The reason why an operation has to stop before its end. */
+
   enum Stop {
     CANCELLED,
     SUPERSEDED,
     PARKED,
-    /** The server stops: the entry stays RUNNING, and the next process resumes it. */
+    /** The server is stopping: the entry stays RUNNING and is resumed after the restart. */
     SERVER
   }
 
@@ -43,10 +45,9 @@ public final class RunningOperation implements Transfer {
   private Optional<Long> startedAt;
   private Instant lastProgress;
   private String step = "starting";
-  private Optional<String> waiting = Optional.empty();
+  private Optional<Waiting> waiting = Optional.empty();
   private Optional<OperationReport.Obstacle> obstacle = Optional.empty();
   private long blockedAtBytes;
-  private Instant waitingSince = Instant.EPOCH;
   private Optional<Stop> stop = Optional.empty();
   private boolean serverStops;
   private Optional<AutoCloseable> interruptible = Optional.empty();
@@ -84,12 +85,11 @@ public final class RunningOperation implements Transfer {
     return crashes;
   }
 
-  /** Time since the first start, including crashes and restarts of the server. */
+  /** Time since the operation first started, including any server downtime. */
   public double seconds() {
     return Duration.between(entry.started(), time.now()).toMillis() / 1000.0;
   }
 
-  /** The entry with the current progress. */
   synchronized LedgerEntry current() {
     return entry.with(
         new LedgerEntry.Progress(done, total, sent, resent, movedUpTo, startedAt), lastProgress);
@@ -99,7 +99,7 @@ public final class RunningOperation implements Transfer {
     return sent;
   }
 
-  /** Payload bytes that this process has transferred, without those of earlier processes. */
+  /** Payload bytes transferred by this process, not counting earlier processes. */
   synchronized long bytesMovedHere() {
     return sent - entry.progress().bytesSent();
   }
@@ -114,17 +114,17 @@ public final class RunningOperation implements Transfer {
     total = bytesTotal;
   }
 
-  /** The begin of the first attempt. */
+  /** The offset at which the first attempt started. */
   public synchronized long startedAt() {
     return startedAt.orElse(0L);
   }
 
-  /** All data before this offset are durable, also after a restart of the server. */
+  /** All data before this offset is durable, even across a server restart. */
   public synchronized long durableUpTo() {
     return done;
   }
 
-  /** Called when an attempt begins at this offset. All data before it are durable. */
+  /** Called when an attempt starts at this offset. All data before it is durable. */
   public void beginAt(long offset) {
     if (!entry.countsFromZero()) crashes.continuesAt(offset);
     began(offset);
@@ -167,8 +167,8 @@ public final class RunningOperation implements Transfer {
   }
 
   /**
-   * Closes this object when the operation has to stop, or at once if it already has to. Only the
-   * last object counts.
+   * Registers an object that is closed when the operation is told to stop. Replaces any earlier
+   * object. If a stop was already requested, the object is closed immediately.
    */
   public void whenStopped(AutoCloseable closeable) {
     boolean now;
@@ -194,11 +194,11 @@ public final class RunningOperation implements Transfer {
     try {
       closeable.close();
     } catch (Exception e) {
-      // The object is closed only to wake the threads that wait for it, so errors do not matter.
+      // The object is closed only to wake blocked threads, so errors do not matter.
     }
   }
 
-  /** Whether the server stops, even if there was another request to stop before. */
+  /** Whether the server is stopping, even if a cancel or other stop request came first. */
   synchronized boolean serverStops() {
     return serverStops;
   }
@@ -207,20 +207,29 @@ public final class RunningOperation implements Transfer {
     return stop;
   }
 
-  /** Shows the reason and waits for this time, or until the operation has to stop. */
+  /** Reports the reason, then sleeps until the delay expires or the operation must stop. */
   void waitFor(String cause, Duration delay) throws InterruptedException {
+    waitFor(Optional.empty(), cause, delay);
+  }
+
+  /** Reports a failed attempt, then sleeps until the delay expires or the operation must stop. */
+  void waitFor(Throwable failure, Duration delay) throws InterruptedException {
+    waitFor(UnreachableException.serverOf(failure), UnreachableException.reasonOf(failure), delay);
+  }
+
+  private void waitFor(Optional<String> server, String cause, Duration delay)
+      throws InterruptedException {
     synchronized (this) {
-      Instant since =
-          waiting.isPresent() && waiting.get().endsWith(cause)
-              ? waitingSince
-              : time.now().truncatedTo(ChronoUnit.SECONDS);
-      waitingSince = since;
-      waiting = Optional.of("since %s: %s".formatted(since, cause));
+      if (waiting
+          .filter(known -> known.server().equals(server) && known.cause().equals(cause))
+          .isEmpty())
+        waiting =
+            Optional.of(new Waiting(server, time.now().truncatedTo(ChronoUnit.SECONDS), cause));
     }
     wake.await(delay);
   }
 
-  /** The obstacle is reported until the operation gets further, or fails in another way. */
+  /** The obstacle is reported until the operation makes progress or fails in a different way. */
   synchronized void blockedBy(Optional<OperationReport.Obstacle> found) {
     obstacle = found;
     blockedAtBytes = current().progress().bytesDone();
@@ -248,7 +257,7 @@ public final class RunningOperation implements Transfer {
     return step;
   }
 
-  synchronized Optional<String> waiting() {
+  synchronized Optional<Waiting> waiting() {
     return waiting;
   }
 

@@ -11,16 +11,15 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * A role's state machine as a table: the operations that may begin in each steady state, and the
- * states after their success. While an operation runs, the state is derived from the ledger. If it
- * is refused, cancelled or parked, the state does not change (mission row A15). {@code
- * docs/contributing/state-machines.md} is generated from these tables.
+ * A role's state machine as a table: the operations that may start in each steady state, and the
+ * state that follows when each succeeds. While an operation runs, the state is derived from the
+ * ledger. If the operation is refused, cancelled or parked, the state does not change (mission row
+ * A15). {@code docs/contributing/state-machines.md} is generated from these tables.
  *
  * @param role title in the document, such as "storage, plain volume"
  */
 public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
 
-  /** One line of the table. */
   public record Row<S extends Enum<S>>(S from, OperationKind operation, S to) {}
 
   public StateTable {
@@ -38,10 +37,10 @@ public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
   }
 
   /**
-   * Returns the row that allows the operation to begin now. All operations are checked here.
+   * Returns the row that allows the operation to start now. All operations are checked here.
    *
    * @param running operations that are running on the volume
-   * @throws RefusedException with the state or the running operation that prevents it
+   * @throws RefusedException naming the state or the running operation that prevents the start
    */
   public Row<S> admit(
       String volume, S from, OperationKind operation, Collection<OperationKind> running)
@@ -49,15 +48,16 @@ public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
     String attempted = "%s of %s".formatted(operation.word(), volume);
     Optional<OperationKind> other =
         running.stream().filter(kind -> !Exclusion.mayRunBeside(operation, kind)).findFirst();
-    // Retention runs unattended every day, so it neither fails nor makes others fail (rule G4).
+    // Retention runs unattended every day, so conflicts that involve it wait instead of failing
+    // (rule G4).
     if (other.isPresent()
         && (operation == OperationKind.RETAIN || other.get() == OperationKind.RETAIN))
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.BUSY,
-                  "%s of %s has to end first".formatted(other.get().word(), volume))
+                  "%s of %s must finish first".formatted(other.get().word(), volume))
               .attempted(attempted)
-              .next("wait: the run continues by itself"));
+              .next("wait: the run continues automatically"));
     if (other.isPresent()) {
       throw new RefusedException(
           Refusal.of(
@@ -65,7 +65,7 @@ public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
                   "not possible while %s is running".formatted(other.get().word()))
               .attempted(attempted)
               .found("state %s, running: %s".formatted(from, running))
-              .next("wait for it, or cancel it (backstay run list)"));
+              .next("wait for that operation, or cancel it (see backstay run list)"));
     }
     Optional<Row<S>> row = row(from, operation);
     if (row.isPresent()) return row.get();
@@ -80,8 +80,10 @@ public record StateTable<S extends Enum<S>>(String role, List<Row<S>> rows) {
                     ? RefusalCode.UNKNOWN_VOLUME
                     : RefusalCode.WRONG_STATE,
                 allowed.isEmpty()
-                    ? "the volume is in state %s; no state of its kind allows this".formatted(from)
-                    : "the volume is in state %s; this needs state %s".formatted(from, allowed))
+                    ? "the volume is in state %s, but this kind of volume never supports the operation"
+                        .formatted(from)
+                    : "the volume is in state %s; the operation requires state %s"
+                        .formatted(from, allowed))
             .attempted(attempted)
             .found("state " + from)
             .next("see 'backstay volume show " + volume + "'"));

@@ -6,14 +6,14 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 
 /**
- * One kind of work of a server: decides whether it may begin, and does it.
+ * One kind of work on a server: decides whether the work may start, and performs it.
  *
  * @param <M> the role's metadata
  */
 public interface Task<M extends VolumeMetadata<M>, W extends Work> {
   /**
-   * Checks that the work may begin. Returns the metadata to commit together with its ledger entry,
-   * such as a hold or a used grant.
+   * Checks that the work may start. Returns the metadata to commit together with its ledger entry,
+   * for example with a hold added or a grant marked as used.
    */
   M admit(M before, Command.Start start, W work) throws RefusedException, IOException;
 

@@ -14,8 +14,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Metrics of a server's operations. They are read from the ledger and the running operations, so
- * they are also right after a restart. Use {@code backstay_operation_seconds_since_progress} for an
- * alarm about a backup that makes no progress.
+ * they stay correct across a restart. Use {@code backstay_operation_seconds_since_progress} to
+ * alert on a stalled backup.
  */
 public final class VolumeMeters {
   private static final Duration REFRESH_EVERY = Duration.ofSeconds(5);
@@ -52,7 +52,7 @@ public final class VolumeMeters {
         .register(registry);
   }
 
-  /** Registers the metrics and updates them until the flag is set. */
+  /** Registers the metrics and updates them until told to stop. */
   static void register(
       MeterRegistry registry,
       Operations<?> operations,

@@ -26,10 +26,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
 
   private static final String FILE = "metadata";
 
-  /**
-   * Not allowed in names of volumes. It separates the former or future name of a directory from a
-   * label.
-   */
+  /** Separates the volume name from a label in directory names. Not allowed in volume names. */
   private static final String ASIDE = "~";
 
   private static final String NEXT = ASIDE + "next";
@@ -41,10 +38,10 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
   private final Map<String, M> known = new ConcurrentSkipListMap<>();
 
-  /** Volumes whose last change failed. The change may be on the disk nevertheless. */
+  /** Volumes whose last change failed. The change may still have reached the disk. */
   private final Set<String> unsure = ConcurrentHashMap.newKeySet();
 
-  /** Volumes whose directories have a durable name. */
+  /** Volumes whose directory entries are known to be durable. */
   private final Set<String> named = ConcurrentHashMap.newKeySet();
 
   /**
@@ -59,9 +56,9 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Reads all metadata. If both copies of a volume's metadata are damaged, the volume counts as
-   * unknown, and the others are served. An earlier process may have renamed a file and died before
-   * the sync. So the names are made durable before any value is used.
+   * Reads all metadata. If both copies of a volume's metadata are damaged, that volume counts as
+   * unknown; other volumes are still served. Directories are synced first, in case an earlier
+   * process crashed between a rename and its sync.
    */
   public void load() throws IOException {
     volumes.sync();
@@ -70,8 +67,8 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
       if (name.endsWith(BACK)) finishBack(name);
     }
     for (String name : volumes.list()) {
-      if (Names.isPutAside(name)) {
-        loadPutAside(name);
+      if (Names.isSetAside(name)) {
+        loadSetAside(name);
         continue;
       }
       named.add(name);
@@ -81,8 +78,8 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** An error here must not stop the other volumes. */
-  private void loadPutAside(String name) {
+  /** An error here must not prevent the other volumes from loading. */
+  private void loadSetAside(String name) {
     try {
       new TwinFile<>(volumes.child(name), FILE, type)
           .load()
@@ -93,7 +90,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** Completes an interrupted {@link #putAside}, if the volume's directory was already renamed. */
+  /** Completes an interrupted {@link #setAside}, if the volume's directory was already renamed. */
   private void finish(String next) throws IOException {
     String volume = next.substring(0, next.length() - NEXT.length());
     if (volumes.has(volume)) volumes.delete(next);
@@ -107,14 +104,15 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * As {@link #get}, for a caller who is about to destroy data on the basis of this value. After a
-   * failed change, a crash could bring that change back. So the current value is written first.
+   * Like {@link #get}, for a caller that is about to destroy data based on the value. A failed
+   * change could still take effect after a crash, so if the last change failed, the current value
+   * is rewritten first.
    */
   public M settled(String volume) throws IOException {
     return update(volume, before -> before);
   }
 
-  /** Volumes without metadata that still have files here: their metadata were lost. */
+  /** Volumes that still have files here but have lost their metadata. */
   public List<String> forgotten() throws IOException {
     return volumes.list().stream()
         .filter(name -> !name.contains(ASIDE) && !known.containsKey(name))
@@ -125,7 +123,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     return List.copyOf(known.values());
   }
 
-  /** A change that may be refused. Then nothing is written. */
+  /** A change that may be refused, in which case nothing is written. */
   public interface Change<M> {
     M apply(M before) throws RefusedException, IOException;
   }
@@ -153,19 +151,19 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     try {
       return change(volume, change::apply);
     } catch (RefusedException e) {
-      throw new IllegalStateException("a change that refuses nothing was refused", e);
+      throw new IllegalStateException("unexpected refusal of a change that cannot be refused", e);
     }
   }
 
   /**
-   * Renames the volume's directory with all its files, and begins a new one under the old name.
-   * None of its files may be open. After a crash, either all of this has happened or nothing.
+   * Renames the volume's directory with all its files, and creates a new directory under the old
+   * name. None of the volume's files may be open. Atomic with respect to crashes.
    *
-   * @param label distinguishes it from others with the same former name
-   * @param change makes the new metadata under the old name from the present ones; may refuse
+   * @param label distinguishes directories that had the same original name
+   * @param change derives the new directory's metadata from the current metadata; may refuse
    * @return the new name
    */
-  public String putAside(String volume, String label, Change<M> change)
+  public String setAside(String volume, String label, Change<M> change)
       throws RefusedException, IOException {
     ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
     lock.lock();
@@ -179,7 +177,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
       volumes.rename(volume + NEXT, volume);
       volumes.sync();
       known.put(volume, next);
-      loadPutAside(aside);
+      loadSetAside(aside);
       return aside;
     } finally {
       lock.unlock();
@@ -193,17 +191,17 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * The opposite of {@link #putAside}: renames the directory back. Nothing but metadata may be
-   * stored under that name now. After a crash, either all of this has happened or nothing.
+   * Reverses {@link #setAside} by renaming the directory back. The original name must hold nothing
+   * but metadata. Atomic with respect to crashes.
    *
-   * @param join makes the new metadata from those that were put aside and the present ones
+   * @param join combines the quarantined metadata with the current metadata
    */
   public void bringBack(String aside, String volume, BinaryOperator<M> join) throws IOException {
     ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
     lock.lock();
     try {
       if (!isBare(volume))
-        throw new IOException("there are files of another volume in " + volumes.child(volume));
+        throw new IOException("found another volume's files in " + volumes.child(volume));
       M next = join.apply(get(aside), get(volume));
       new TwinFile<>(volumes.child(aside), FILE, type).publish(next);
       volumes.rename(aside, volume + BACK);
@@ -216,7 +214,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** Completes {@link #bringBack}. If the name was used again meanwhile, both volumes stay. */
+  /** Completes {@link #bringBack}. If the name has since been reused, both volumes are kept. */
   private void finishBack(String back) throws IOException {
     String volume = back.substring(0, back.length() - BACK.length());
     if (isBare(volume)) {
@@ -226,7 +224,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
     volumes.sync();
   }
 
-  /** Whether nothing is stored under this name, except for metadata without a volume. */
+  /** Whether nothing is stored under this name, except possibly metadata without a record. */
   private boolean isBare(String volume) throws IOException {
     if (!volumes.has(volume)) return true;
     Directory directory = volumes.child(volume);
@@ -234,18 +232,15 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
         && new TwinFile<>(directory, FILE, type).load().flatMap(VolumeMetadata::signed).isEmpty();
   }
 
-  /** Deletes a directory that was put aside. Its files may not be needed any more. */
+  /** Deletes a quarantined directory. Call only when its files are no longer needed. */
   public void delete(String aside) throws IOException {
-    if (!Names.isPutAside(aside)) throw new IllegalArgumentException(aside + " is in use");
+    if (!Names.isSetAside(aside)) throw new IllegalArgumentException(aside + " is in use");
     known.remove(aside);
     volumes.delete(aside);
     volumes.sync();
   }
 
-  /**
-   * The volume's own directory, for other files than the metadata. It exists durably when this
-   * returns.
-   */
+  /** The volume's directory, for files other than the metadata. Created durably if necessary. */
   public Directory directory(String volume) throws IOException {
     Directory directory = volumes.child(Names.require("volume", volume));
     if (!named.contains(volume)) {

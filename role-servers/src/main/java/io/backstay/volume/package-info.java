@@ -1,6 +1,6 @@
 /**
- * The state and the operations of one volume at a server: durable metadata, the ledger of
- * operations (rule K3), the state table, and operations that continue after a restart. Storage and
- * archive both use this.
+ * The state and operations of one volume on a server: durable metadata, the ledger of operations
+ * (rule K3), the state table, and operations that resume after a restart. Used by both storage
+ * servers and archives.
  */
 package io.backstay.volume;

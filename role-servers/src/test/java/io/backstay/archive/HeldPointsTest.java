@@ -2,7 +2,7 @@ package io.backstay.archive;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.Hold;
 import io.backstay.model.RefusedException;
 import java.time.Instant;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class HeldPointsTest {
   /** Rule U9: locks and replicas do not count, because retention and the record limit them. */
   @Test
-  void aWorkerThatWasTakenOverCannotHoldAllPoints() throws Exception {
+  void aCompromisedWorkerCannotHoldAllPoints() throws Exception {
     ArchiveVolume volume =
         ArchiveVolume.unknown("vol0")
             .hold(Hold.lock(1000, Instant.MAX))
@@ -24,6 +24,6 @@ class HeldPointsTest {
     ArchiveVolume full = volume;
     assertThatThrownBy(() -> PointAnswers.requireFew(full, 99))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("too many points");
+        .hasMessageContaining("too many of the volume's points");
   }
 }

@@ -21,8 +21,8 @@ import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
 /**
- * Rules K1 and K2 after crashes: changes with a reply stay. A change without a reply exists
- * completely or not at all. An epoch that one run got is never given to another one.
+ * Rules K1 and K2 after crashes: acknowledged changes are kept. An unacknowledged change is applied
+ * completely or not at all. An epoch given to one run is never given to another.
  */
 @Extra
 class CatalogPowerLossTest {
@@ -31,14 +31,14 @@ class CatalogPowerLossTest {
   /** Small, so that there are many compactions. */
   private static final long LOG_BYTES_MAX = 1500;
 
-  /** The way in which the process ends. */
+  /** How the process dies. */
   private enum Crash {
     POWER_LOSS,
     PROCESS_DEATH
   }
 
   @Test
-  void afterACrashBeforeAnyDiskOperationThereIsAllThatWasAnswered() throws IOException {
+  void acknowledgedChangesSurviveACrashBeforeAnyDiskOperation() throws IOException {
     for (Crash crash : Crash.values()) {
       for (long seed = 1; seed <= (LONG ? 100 : 10); seed++) {
         long operations = new Life(seed, crash).live(60, Long.MAX_VALUE);
@@ -48,7 +48,7 @@ class CatalogPowerLossTest {
   }
 
   @Test
-  void aCatalogThatCrashesAgainAndAgainNeverTakesBackAnAnswer() throws IOException {
+  void repeatedCrashesNeverLoseAnAcknowledgedChange() throws IOException {
     for (long seed = 1; seed <= (LONG ? 200 : 10); seed++) {
       RandomGenerator crashes = new Random(seed);
       Life life = new Life(seed, Crash.POWER_LOSS);
@@ -57,7 +57,7 @@ class CatalogPowerLossTest {
   }
 
   @Test
-  void aDiskThatFailsNowAndThenNeverTakesBackAnAnswer() throws IOException {
+  void intermittentDiskFailuresNeverLoseAnAcknowledgedChange() throws IOException {
     for (long seed = 1; seed <= (LONG ? 200 : 10); seed++) {
       RandomGenerator crashes = new Random(seed);
       Life life = new Life(seed, Crash.POWER_LOSS);
@@ -139,7 +139,7 @@ class CatalogPowerLossTest {
         remember(store.answer(state -> decide(state, command)));
         settle(store.state());
       } catch (IOException expected) {
-        // There was no reply, so the change may exist or not.
+        // There was no reply, so the change may or may not exist.
       }
     }
 

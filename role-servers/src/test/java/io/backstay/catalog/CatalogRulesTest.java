@@ -34,7 +34,7 @@ class CatalogRulesTest {
 
   /** The catalog was replaced by a copy from before the volume was added (rule P20). */
   @Test
-  void aVolumeThatOnlyServersHaveIsAdoptedAndStaysTheSameVolume() {
+  void aVolumeKnownOnlyToServersIsAdoptedAndKeepsItsIdentity() {
     ProtectionRecord known = record("late", 1).bornAs(7).withVersion(9);
     Command.AdoptVolume adopt = new Command.AdoptVolume(known, 12);
     CatalogState adopted = after(EMPTY, adopt);
@@ -53,16 +53,16 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aVolumeThatTheCatalogHasOrIsBeingAddedIsNotAdopted() {
+  void aVolumeThatIsInTheCatalogOrBeingAddedIsNotAdopted() {
     for (CatalogState state :
         List.of(withVolume("vol0"), after(EMPTY, reserve("vol0", ADD_VOLUME, "r"))))
       assertThat(refusal(decide(state, new Command.AdoptVolume(record("vol0", 5), 5)).reply()))
           .isEqualTo(RefusalCode.ALREADY_EXISTS);
   }
 
-  /** After the highest number, there would be none for the next run (rule U9). */
+  /** The highest possible epoch would leave none for the next run (rule U9). */
   @Test
-  void anEpochThatNoRunCanHaveHadIsNotAdopted() {
+  void anImpossibleEpochIsNotAdopted() {
     for (Command.AdoptVolume adopt :
         List.of(
             new Command.AdoptVolume(record("late", 1), Long.MAX_VALUE),
@@ -74,7 +74,7 @@ class CatalogRulesTest {
 
   /** Rule K2: one table says which operations may run at the same time. */
   @Test
-  void aHeldVolumeIsReservedExactlyWhenTheTableLetsBothRunBesideEachOther() {
+  void aHeldVolumeIsReservedOnlyIfTheTableAllowsBothOperationsAtOnce() {
     for (OperationKind holder : reserving()) {
       for (OperationKind wanted : reserving()) {
         CatalogState held = after(withVolume("vol0"), reserve("vol0", holder, "r1"));
@@ -101,7 +101,7 @@ class CatalogRulesTest {
    * fence the first. To allow two of these operations at the same time, change the servers first.
    */
   @Test
-  void noTwoOperationsThatReserveMayRunBesideEachOther() {
+  void noTwoReservingOperationsMayRunConcurrently() {
     for (OperationKind one : reserving()) {
       for (OperationKind other : reserving()) {
         assertThat(Exclusion.mayRunBeside(one, other)).as(one + " " + other).isFalse();
@@ -122,7 +122,7 @@ class CatalogRulesTest {
 
   /** Rule K2: restore and verify need only a hold, so that they work without the catalog. */
   @Test
-  void whatTakesOnlyAHoldIsNotGivenAReservation() {
+  void anOperationThatOnlyTakesAHoldGetsNoReservation() {
     for (OperationKind kind : List.of(RESTORE, VERIFY)) {
       Decision decision = decide(withVolume("vol0"), reserve("vol0", kind, "r"));
       assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.BAD_INPUT);
@@ -130,7 +130,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void theSameRunGetsTheReservationItHas() {
+  void theSameRunGetsItsExistingReservation() {
     Command.Reserve wanted = reserve("vol0", FULL_BACKUP, "r1");
     Decision first = decide(withVolume("vol0"), wanted);
     Decision again =
@@ -156,9 +156,9 @@ class CatalogRulesTest {
     }
   }
 
-  /** Rule K2: the reservation of an ended run is replaced by one with a higher epoch. */
+  /** Rule K2: the reservation of a finished run is replaced by one with a higher epoch. */
   @Test
-  void aHolderIsReplacedByWhoNamesItsEpoch() {
+  void aHolderIsReplacedByACallerThatNamesItsEpoch() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Decision decision = decide(held, supersede("vol0", HASH_BACKUP, "r2", 2));
     assertThat(reserved(decision.reply()).epoch()).isEqualTo(3);
@@ -168,7 +168,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aHolderOtherThanTheOneFoundOverIsNotReplaced() {
+  void aHolderOtherThanTheFinishedOneIsNotReplaced() {
     CatalogState held =
         after(
             withVolume("vol0"),
@@ -195,7 +195,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aReleaseMayArriveTwice() {
+  void aReleaseIsIdempotent() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Command.Release release = new Command.Release("vol0", 2);
     CatalogState free = after(held, release);
@@ -211,7 +211,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void anUnknownVolumeIsNotReservedForWhatNeedsOne() {
+  void anUnknownVolumeIsNotReservedForOperationsThatNeedItToExist() {
     for (OperationKind kind : List.of(FULL_BACKUP, HASH_BACKUP, DELETE_POINT, CLEAR_VOLUME)) {
       assertThat(refusal(decide(EMPTY, reserve("vol0", kind, "r")).reply()))
           .isEqualTo(RefusalCode.UNKNOWN_VOLUME);
@@ -232,7 +232,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aReservationWithTextsThatAreMissingOrTooLongIsBadInput() {
+  void aReservationWithMissingOrOverlongTextsIsBadInput() {
     for (String text : Arrays.asList(null, "", "x".repeat(CatalogRules.TEXT_MAX + 1))) {
       Command.Reserve bad =
           new Command.Reserve("vol0", ADD_VOLUME, text, "r", "hash", Optional.empty());
@@ -268,7 +268,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aRecordIsNotChangedAfterTheReservationWasGivenBack() {
+  void aRecordIsNotChangedAfterTheReservationWasReleased() {
     Decision decision =
         decide(withVolume("vol0"), new Command.WriteProtection(1, record("vol0", 2)));
     assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.FENCED);
@@ -276,7 +276,7 @@ class CatalogRulesTest {
 
   /** Rule K2: the epoch increases with each reservation, even if the volume was removed. */
   @Test
-  void theEpochGoesOnAfterTheVolumeWasRemoved() {
+  void epochsKeepIncreasingAfterTheVolumeIsRemoved() {
     CatalogState removed =
         after(
             withVolume("vol0"),
@@ -334,14 +334,22 @@ class CatalogRulesTest {
       assertThat(refusal(decision.reply())).isEqualTo(RefusalCode.VERSION_CONFLICT);
     }
     ProtectionRecord other =
-        new ProtectionRecord(
-            1, "vol0", VolumeKind.PLAIN, 4096, "/dev/other", "s0", List.of("a0"), "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(4096)
+            .device("/dev/other")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
     assertThat(refusal(decide(held, new Command.WriteProtection(2, other)).reply()))
         .isEqualTo(RefusalCode.VERSION_CONFLICT);
   }
 
   @Test
-  void theSameRecordMayArriveTwice() {
+  void writingARecordIsIdempotent() {
     CatalogState held = after(EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
     Command.ForCatalog write = new Command.WriteProtection(1, record("vol0", 1));
     Decision first = decide(held, write);
@@ -351,7 +359,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void removingARecordMayArriveTwice() {
+  void removingARecordIsIdempotent() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
     Command.ForCatalog remove = new Command.RemoveProtection(2, "vol0");
     CatalogState removed = after(held, remove);
@@ -363,7 +371,7 @@ class CatalogRulesTest {
 
   /** Rule K1: changed only by compare-and-set. */
   @Test
-  void aServerIsWrittenOverTheVersionThatTheWriterSaw() {
+  void aServerWriteRequiresTheVersionThatTheWriterSaw() {
     CatalogState one = after(EMPTY, new Command.WriteServer(server("a0", 1), 0));
     assertThat(refusal(decide(one, new Command.WriteServer(server("a0", 2), 0)).reply()))
         .isEqualTo(RefusalCode.VERSION_CONFLICT);
@@ -375,7 +383,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void theSameServerMayArriveTwice() {
+  void writingAServerIsIdempotent() {
     Command.ForCatalog write = new Command.WriteServer(server("a0", 1), 0);
     CatalogState one = after(EMPTY, write);
     Decision again = decide(one, write);
@@ -386,7 +394,7 @@ class CatalogRulesTest {
   // ---- the whole catalog
 
   @Test
-  void aReadTellsEverythingAtOneRevision() {
+  void aReadReturnsEverythingAtOneRevision() {
     CatalogState state =
         after(
             withVolume("vol0"),
@@ -402,7 +410,7 @@ class CatalogRulesTest {
   }
 
   @Test
-  void aFullCatalogRefusesRecordsAndStillFitsAMessage() {
+  void aFullCatalogRefusesRecordsAndStillFitsInAMessage() {
     CatalogState state = EMPTY;
     Reply reply = new Reply.Done();
     String address = "x".repeat(CatalogRules.RECORD_BYTES_MAX - 500);
@@ -426,7 +434,7 @@ class CatalogRulesTest {
 
   /** Rule G9. */
   @Test
-  void aGroupWithTheMostVolumesRefusesAnother() throws Exception {
+  void aGroupAtTheVolumeLimitRefusesAnotherVolume() throws Exception {
     List<Signed> records =
         IntStream.range(1, CatalogView.VOLUMES_MAX)
             .mapToObj(i -> UNSIGNED.sign(Cbor.write(record("v" + i, 1))))

@@ -106,9 +106,9 @@ class CatalogServiceTest {
         .isEqualTo(record("vol0", 1).bornAs(1).in(history));
   }
 
-  /** Otherwise, it would issue the epochs after that copy again. */
+  /** Otherwise, it would reissue the epochs that were issued after that copy was made. */
   @Test
-  void aCatalogThatWasPutBackChangesNothingRuleJ5() throws Exception {
+  void aRolledBackCatalogChangesNothingRuleJ5() throws Exception {
     catalog.start();
     CatalogMark own = catalog.catalogMark().orElseThrow();
     tell("a1", new CatalogMark(own.history().fork(0, new Random(1)), 1L << 40));
@@ -120,9 +120,9 @@ class CatalogServiceTest {
     ask(reserve("vol1", ADD_VOLUME, "r2"));
   }
 
-  /** Rule U9: any member could stop the catalog. */
+  /** Rule U9: otherwise, any member could stop the catalog. */
   @Test
-  void nobodyIsBelievedThatThereIsALaterStateWithoutItsProof() throws Exception {
+  void aClaimOfALaterStateIsIgnoredWithoutProof() throws Exception {
     catalog.start();
     CatalogMark own = catalog.catalogMark().orElseThrow();
     CatalogMark later = new CatalogMark(own.history(), 1L << 40);
@@ -151,7 +151,7 @@ class CatalogServiceTest {
   }
 
   @Test
-  void nothingIsAnsweredBeforeTheStartAndAfterTheStop() throws Exception {
+  void nothingIsAnsweredBeforeTheStartOrAfterTheStop() throws Exception {
     assertThatThrownBy(() -> ask(new Command.ReadCatalog())).hasMessageContaining("not started");
     catalog.start();
     ask(new Command.ReadCatalog());
@@ -160,7 +160,7 @@ class CatalogServiceTest {
   }
 
   @Test
-  void aReservationSaysWhenItWasGiven() throws Exception {
+  void aReservationRecordsWhenItWasGranted() throws Exception {
     catalog.start();
     Instant before = Instant.now();
     Instant since = reserved(ask(reserve("vol0", ADD_VOLUME, "r1"))).since();
@@ -176,7 +176,7 @@ class CatalogServiceTest {
   }
 
   @Test
-  void whatOtherServersAnswerIsUnsupported() throws Exception {
+  void commandsForOtherServersAreUnsupported() throws Exception {
     catalog.start();
     for (Command command : List.of(new Command.ListPoints("vol0"), new Command.Unknown())) {
       assertThatThrownBy(() -> ask(command))

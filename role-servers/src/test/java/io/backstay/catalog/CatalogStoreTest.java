@@ -34,7 +34,7 @@ class CatalogStoreTest {
   private final MemoryDisk disk = new MemoryDisk();
 
   @Test
-  void whatWasAnsweredIsThereAfterARestart() throws IOException {
+  void acknowledgedChangesSurviveARestart() throws IOException {
     CatalogStore store = open(NEVER);
     fill(store, 10);
     CatalogState before = store.state();
@@ -52,7 +52,7 @@ class CatalogStoreTest {
   void theCatalogOfAnotherGroupIsNotOpened() throws IOException {
     open(NEVER);
     assertThatThrownBy(() -> Catalogs.open(directory(), "other", NEVER))
-        .hasMessageContaining("is of group g, this server is configured for group other");
+        .hasMessageContaining("belongs to group g, but this server is configured for group other");
   }
 
   // ---- compaction
@@ -71,7 +71,7 @@ class CatalogStoreTest {
 
   /** Rule K2: epochs never decrease, also after compaction and removal of the volume. */
   @Test
-  void epochsGoOnAfterCompactionAndRemovalAndRestart() throws IOException {
+  void epochsKeepIncreasingAfterCompactionRemovalAndRestart() throws IOException {
     CatalogStore store = open(1); // each change causes a compaction
     tell(store, reserve("vol0", ADD_VOLUME, "r1"));
     tell(store, new Command.WriteProtection(1, record("vol0", 1)));
@@ -85,13 +85,13 @@ class CatalogStoreTest {
   // ---- failures of the disk
 
   @Test
-  void aCommandWhoseSyncFailedIsAnsweredWithAnErrorAndTheNextIsDurableAgain() throws IOException {
+  void aCommandWhoseSyncFailedGetsAnErrorAndTheNextIsDurable() throws IOException {
     CatalogStore store = open(NEVER);
     fill(store, 3);
     disk.failNextFlush(LOG);
     assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
         .isInstanceOf(IOException.class);
-    // The run asks again. The change of its first attempt may exist.
+    // The run retries. The change from its first attempt may already exist.
     assertThat(reserved(tell(store, reserve("vol0", ADD_VOLUME, "r1"))).epoch()).isEqualTo(1);
     assertThat(directory().list())
         .containsExactly("log-0000000002", "second-snapshot-0000000002", "snapshot-0000000002");
@@ -101,7 +101,7 @@ class CatalogStoreTest {
   }
 
   @Test
-  void nobodyReadsWhatIsNotDurable() throws IOException {
+  void readersSeeOnlyDurableChanges() throws IOException {
     CatalogStore store = open(NEVER);
     disk.failNextFlush(LOG);
     disk.failWrites("/catalog/log-0000000002", 0, NEVER);
@@ -115,7 +115,7 @@ class CatalogStoreTest {
   }
 
   @Test
-  void aFullDiskStopsChangesUntilThereIsSpaceAgainButNeverReads() throws IOException {
+  void aFullDiskBlocksChangesUntilSpaceIsFreedButNeverReads() throws IOException {
     CatalogStore store = open(NEVER);
     tell(store, new Command.WriteServer(server("a0", 1), 0));
     disk.capacity(1);
@@ -134,7 +134,7 @@ class CatalogStoreTest {
 
   /** Rule X11: without the catalog, nothing could be deleted. */
   @Test
-  void onAFullDiskTheCatalogGoesOnInWhatWasReserved() throws IOException {
+  void theCatalogUsesItsReservedSpaceOnAFullDisk() throws IOException {
     disk.capacity(1L << 30);
     Directory reserved = ReservedDirectory.over(disk.directory("/server"), 8 << 20);
     Directory other = disk.directory("/other");
@@ -155,14 +155,14 @@ class CatalogStoreTest {
     CatalogStore store = open(NEVER);
     store.close();
     assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
-        .hasMessageContaining("stopping");
+        .hasMessageContaining("shutting down");
     assertThat(directory().list()).containsExactly("log-0000000001", SECOND, SNAPSHOT);
   }
 
   // ---- damage
 
   @Test
-  void aTornTailIsCutOff() throws IOException {
+  void aTornTailIsTruncated() throws IOException {
     CatalogStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
@@ -174,7 +174,7 @@ class CatalogStoreTest {
   }
 
   @Test
-  void damageAnywhereElseRefusesToStartAndChangesNothing() throws IOException {
+  void damageAnywhereElsePreventsStartupAndChangesNothing() throws IOException {
     CatalogStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
@@ -202,7 +202,7 @@ class CatalogStoreTest {
   }
 
   @Test
-  void aCatalogThatHasLostBothSnapshotsNeverBeginsEmpty() throws IOException {
+  void aCatalogThatHasLostBothSnapshotsNeverStartsEmpty() throws IOException {
     fill(open(NEVER), 5);
     disk.processDeath();
     open(NEVER); // the log of this generation is still empty
@@ -211,7 +211,7 @@ class CatalogStoreTest {
     directory().delete("second-snapshot-0000000002");
     assertThatThrownBy(() -> open(NEVER))
         .isInstanceOf(DamagedLogException.class)
-        .hasMessageContaining("snapshot-0000000002 is missing in /catalog");
+        .hasMessageContaining("snapshot-0000000002 is missing from /catalog");
   }
 
   private void refusesWithBitFlipped(String path, int at) throws IOException {
@@ -249,19 +249,19 @@ class CatalogStoreTest {
   void changesThatArriveDuringASyncAreWrittenTogether() throws Exception {
     CatalogStore store = open(NEVER);
     CountDownLatch syncing = new CountDownLatch(1);
-    CountDownLatch goOn = new CountDownLatch(1);
+    CountDownLatch resume = new CountDownLatch(1);
     AtomicInteger syncs = new AtomicInteger();
     disk.beforeEachOperation(operation -> {
       if (!operation.startsWith("flush") || syncs.getAndIncrement() > 0) return;
       syncing.countDown();
-      awaitQuietly(goOn);
+      awaitQuietly(resume);
     });
     List<Thread> writers = new ArrayList<>();
     writers.add(writer(store, 0));
     syncing.await();
     for (int i = 1; i <= 20; i++) writers.add(writer(store, i));
-    while (store.state().revision() < 21) Thread.sleep(0); // ends by the timeout
-    goOn.countDown();
+    while (store.state().revision() < 21) Thread.sleep(0); // times out
+    resume.countDown();
     for (Thread writer : writers) writer.join();
     assertThat(syncs).hasValue(2);
     assertThat(store.state().reservations()).hasSize(21);
@@ -272,11 +272,11 @@ class CatalogStoreTest {
   void writersWaitWhenTooManyChangesArePending() throws Exception {
     CatalogStore store = open(NEVER);
     CountDownLatch syncing = new CountDownLatch(1);
-    CountDownLatch goOn = new CountDownLatch(1);
+    CountDownLatch resume = new CountDownLatch(1);
     disk.beforeEachOperation(operation -> {
       if (!operation.startsWith("flush")) return;
       syncing.countDown();
-      awaitQuietly(goOn);
+      awaitQuietly(resume);
     });
     List<Thread> writers = new ArrayList<>();
     writers.add(writer(store, 0));
@@ -285,7 +285,7 @@ class CatalogStoreTest {
     for (int i = 1; i <= more; i++) writers.add(writer(store, i));
     while (store.state().revision() <= CatalogStore.PENDING_MAX) Thread.sleep(0); // as above
     assertThat(store.state().revision()).isEqualTo(CatalogStore.PENDING_MAX + 1);
-    goOn.countDown();
+    resume.countDown();
     for (Thread writer : writers) writer.join();
     assertThat(store.state().reservations()).hasSize(1 + more);
     disk.powerLoss(new Random(3));
@@ -315,15 +315,15 @@ class CatalogStoreTest {
 
   @Test
   @Timeout(60)
-  void aSecondReservationIsRefusedAlsoWhileTheFirstIsNotDurableYet() throws Exception {
+  void aSecondReservationIsRefusedEvenBeforeTheFirstIsDurable() throws Exception {
     CatalogStore store = open(NEVER);
     List<Reply> replies = new ArrayList<>();
     CountDownLatch syncing = new CountDownLatch(1);
-    CountDownLatch goOn = new CountDownLatch(1);
+    CountDownLatch resume = new CountDownLatch(1);
     disk.beforeEachOperation(operation -> {
       if (!operation.startsWith("flush")) return;
       syncing.countDown();
-      awaitQuietly(goOn);
+      awaitQuietly(resume);
     });
     Thread first = writer(store, 0);
     syncing.await();
@@ -338,7 +338,7 @@ class CatalogStoreTest {
                     throw new AssertionError(e);
                   }
                 });
-    goOn.countDown();
+    resume.countDown();
     first.join();
     second.join();
     assertThat(replies).hasSize(1);

@@ -27,7 +27,7 @@ import java.util.Optional;
 final class Catalogs {
   static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
 
-  /** Does not sign: the bytes stay as they are. */
+  /** Does not sign: the bytes are left unchanged. */
   static final RecordSigner UNSIGNED =
       content ->
           new Signed(
@@ -39,7 +39,7 @@ final class Catalogs {
 
   private Catalogs() {}
 
-  /** For a new group. */
+  /** Opens a store for a new group. */
   static CatalogStore open(Directory directory, String group, long logBytesMax) throws IOException {
     return CatalogStore.open(
         directory, group, logBytesMax, () -> CatalogState.empty(group, HISTORY));
@@ -56,8 +56,16 @@ final class Catalogs {
   }
 
   static ProtectionRecord record(String volume, long version) {
-    return new ProtectionRecord(
-        version, volume, VolumeKind.PLAIN, 1 << 20, "/dev/" + volume, "s0", List.of("a0"), "a0");
+    return ProtectionRecord.builder()
+        .version(version)
+        .volume(volume)
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(1 << 20)
+        .device("/dev/" + volume)
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .build();
   }
 
   static ServerRecord server(String name, int port) {

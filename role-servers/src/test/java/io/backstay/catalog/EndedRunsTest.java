@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
  * M3).
  */
 class EndedRunsTest {
-  /** Those with a reservation. */
+  /** The destructive operations that take a reservation. */
   private static final List<OperationKind> DESTROYING =
       List.of(CLEAR_VOLUME, DELETE_POINT, APPLY, MERGE);
 
@@ -60,7 +60,7 @@ class EndedRunsTest {
 
   /** Rule G6. */
   @Test
-  void aCancelThatWasLeftStopsOnlyThatOperationOfThatRun() {
+  void aPendingCancelStopsOnlyThatOperationOfThatRun() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
     CatalogState left = after(held, new Command.LeaveCancel("r1/step", "r1"));
 
@@ -85,9 +85,9 @@ class EndedRunsTest {
         .isEqualTo(RefusalCode.SUPERSEDED);
   }
 
-  /** A run may have been cancelled after the copy with which the catalog began. */
+  /** A run may have been cancelled after the copy that the catalog started from was made. */
   @Test
-  void whatWasAllowedBeforeTheCatalogBeganWithACopyDestroysNothing() {
+  void permissionsFromBeforeACatalogRecoveryDestroyNothing() {
     CatalogState copy = after(withVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
     assertThat(ask(copy, CLEAR_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
     long seen = copy.revision() + 5;
@@ -106,7 +106,7 @@ class EndedRunsTest {
 
   /** A restore has no reservation. It may continue until its run is reported as ended. */
   @Test
-  void aRestoreMayOverwriteUntilItsRunIsOver() {
+  void aRestoreMayOverwriteUntilItsRunFinishes() {
     CatalogState state = withVolume("vol0");
     assertThat(ask(state, RESTORE, "r1", 0)).isEqualTo(new Reply.Done());
     CatalogState over = after(state, new Command.EndRun("r1"));
@@ -119,7 +119,7 @@ class EndedRunsTest {
 
   /** A direct command of an operator has no run. */
   @Test
-  void withoutARunNothingIsDestroyedWhileOneHoldsTheVolume() {
+  void aCommandWithoutARunDestroysNothingWhileARunHoldsTheVolume() {
     CatalogState held = after(withVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     assertThat(refusal(ask(held, RESET_VOLUME, "", 0))).isEqualTo(RefusalCode.WRONG_STATE);
     assertThat(ask(after(held, new Command.Release("vol0", 2)), RESET_VOLUME, "", 0))
@@ -138,7 +138,7 @@ class EndedRunsTest {
 
   /** By then, its grant has expired everywhere. */
   @Test
-  void aRunThatIsOverIsForgottenIfManyCameLater() {
+  void aFinishedRunIsForgottenAfterManyLaterRuns() {
     Map<String, Instant> ended = new TreeMap<>(Map.of("r1", NOON));
     Instant later = NOON.plus(CatalogState.ENDED_KEPT);
     for (int i = 1; i < CatalogState.ENDED_KEPT_MIN; i++) ended.put("run" + i, later);
@@ -149,9 +149,9 @@ class EndedRunsTest {
         .containsKeys("r2", "run1");
   }
 
-  /** When the clock is right again, the run's grant is valid again, too. */
+  /** When the clock is corrected, the run's grant becomes valid again. */
   @Test
-  void aClockThatJumpsAheadMakesNoRunForgotten() {
+  void aForwardClockJumpDoesNotExpireAnyRun() {
     CatalogState state = after(withVolume("vol0"), new Command.EndRun("r1"));
     assertThat(ended(state, NOON.plus(Duration.ofDays(4000)), "r2").ended())
         .containsOnlyKeys("r1", "r2");
@@ -161,9 +161,9 @@ class EndedRunsTest {
     return CatalogRules.decide(state, new Command.EndRun(run), now, UNSIGNED).next();
   }
 
-  /** It is safer to refuse new destructive runs than to forget an ended one. */
+  /** It is safer to refuse new destructive runs than to forget a finished one. */
   @Test
-  void whereNoMoreRunsCanBeRememberedNoneThatDestroysBegins() {
+  void noDestructiveRunStartsWhenNoMoreRunsCanBeRemembered() {
     Map<String, Instant> ended = new TreeMap<>();
     for (int i = 0; i < EndedRuns.MAX; i++) ended.put("run" + i, NOON);
     CatalogState full = with(withVolume("vol0"), ended);
@@ -181,7 +181,7 @@ class EndedRunsTest {
 
   /** Rule T3: if the clock of an archive is wrong, no point expires there. */
   @Test
-  void nothingExpiresByAClockThatIsFarFromTheCatalogs() {
+  void nothingExpiresByAClockThatDiffersGreatlyFromTheCatalogs() {
     CatalogState state = withVolume("vol0");
     for (int minutes : List.of(-6, -4, 4, 6)) {
       Reply reply =
@@ -225,7 +225,7 @@ class EndedRunsTest {
   // ---- on disk
 
   @Test
-  void runsThatAreOverStaySoWhenTheCatalogStartsAgain() throws Exception {
+  void finishedRunsStayFinishedAfterACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
       CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
@@ -239,8 +239,8 @@ class EndedRunsTest {
   // ---- versions of records
 
   /**
-   * Rule M3: a server that was offline when the volume was cleared never takes the old record for
-   * newer.
+   * Rule M3: a server that was offline when the volume was cleared never mistakes the old record
+   * for the newer one.
    */
   @Test
   void aVolumeThatIsAddedAgainHasANewerRecordThanAnyBefore() throws Exception {
@@ -267,7 +267,7 @@ class EndedRunsTest {
   }
 
   @Test
-  void aReservationWritesOneVersionAtMost() {
+  void aReservationWritesAtMostOneVersion() {
     CatalogState held = after(Catalogs.EMPTY, reserve("vol0", ADD_VOLUME, "r1"));
     CatalogState added = after(held, new Command.WriteProtection(1, record("vol0", 1)));
     assertThat(refusal(decide(added, new Command.WriteProtection(1, record("vol0", 2))).reply()))

@@ -19,7 +19,7 @@ import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import org.junit.jupiter.api.Test;
 
-/** A catalog that has lost its files continues from the copy of another server (rule P9). */
+/** A catalog that has lost its files resumes from another server's copy (rule P9). */
 class FormerCatalogTest {
   private final Directory directory = new MemoryDisk().directory("/catalog");
 
@@ -33,7 +33,7 @@ class FormerCatalogTest {
   }
 
   @Test
-  void itHasWhatTheCopyHasAndNoNumberIsGivenTwice() throws Exception {
+  void aRecoveredCatalogMatchesTheCopyAndReusesNoNumbers() throws Exception {
     CatalogState before =
         after(
             withVolume("vol0"),
@@ -61,9 +61,9 @@ class FormerCatalogTest {
     assertThat(begun()).isEqualTo(begun);
   }
 
-  /** The original catalog may still run, for example if this is a rehearsal (rule J1). */
+  /** The original catalog may still be running, for example if this is a rehearsal (rule J1). */
   @Test
-  void itBeginsAHistoryThatContinuesTheCopyAndNothingLater() throws Exception {
+  void aRecoveredCatalogStartsAHistoryThatForksAtTheCopy() throws Exception {
     CatalogState before = withVolume("vol0");
     new CatalogCopy(NOON, before.records()).store(directory);
     CatalogState begun = begun();
@@ -73,9 +73,9 @@ class FormerCatalogTest {
     assertThat(original.mark().continues(begun.mark())).isFalse();
   }
 
-  /** Nobody may have backed it up since. */
+  /** It is possible that no backup of the volume has run since the recovery. */
   @Test
-  void aVolumeCanBeClearedAtOnce() throws Exception {
+  void aVolumeCanBeClearedImmediately() throws Exception {
     new CatalogCopy(NOON, withVolume("vol0").records()).store(directory);
     Command.Reserve clear = reserve("vol0", OperationKind.CLEAR_VOLUME, "run");
     assertThat(reserved(Catalogs.decide(begun(), clear).reply()).volume()).isEqualTo("vol0");

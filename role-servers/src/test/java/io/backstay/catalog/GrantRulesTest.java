@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** A grant exists until its run has ended, and not longer (rule U3). */
+/** A grant exists only until its run has finished (rule U3). */
 class GrantRulesTest {
   private static Signed grant(String run, Instant now) {
     Grant grant =
@@ -43,7 +43,7 @@ class GrantRulesTest {
   }
 
   @Test
-  void aGrantIsThereUntilItsRunIsOver() {
+  void aGrantIsKeptUntilItsRunFinishes() {
     Signed grant = grant("r1", NOON);
     CatalogState granted = decide(Catalogs.EMPTY, new Command.DepositGrant(grant)).next();
     assertThat(found(granted, "r1")).contains(grant);
@@ -57,14 +57,14 @@ class GrantRulesTest {
   }
 
   @Test
-  void whatIsNoGrantIsRefused() {
+  void anInvalidGrantIsRefused() {
     Signed text = new Signed(Bytes.of(new byte[9]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
     assertThat(decide(Catalogs.EMPTY, new Command.DepositGrant(text)).reply())
         .isInstanceOf(Reply.Refused.class);
   }
 
   @Test
-  void anExpiredGrantGoesWithTheNextOneThatComes() {
+  void anExpiredGrantIsRemovedWhenTheNextOneArrives() {
     CatalogState state = decide(Catalogs.EMPTY, new Command.DepositGrant(grant("r1", NOON))).next();
     Instant later = NOON.plus(Grant.VALID_FOR).plus(Duration.ofSeconds(1));
     var next = new Command.DepositGrant(grant("r2", later));
@@ -107,7 +107,7 @@ class GrantRulesTest {
 
   /** Rule U2: a volume keeps its paths, because a recovery at night may need them. */
   @Test
-  void theRecoveryOfAClusterEndsWithItsPermission() throws Exception {
+  void theEndOfAClusterRecoveryRevokesItsPermission() throws Exception {
     CatalogState state = Catalogs.EMPTY;
     for (String name : List.of("lxd", "vol0")) {
       var paths = new PathPermission("g", name, List.of("n0:/srv/" + name));
@@ -121,7 +121,7 @@ class GrantRulesTest {
   }
 
   @Test
-  void grantsAreThereWhenTheCatalogStartsAgain() throws Exception {
+  void grantsSurviveACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
       CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);

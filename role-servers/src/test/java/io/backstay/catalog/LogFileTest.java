@@ -18,7 +18,7 @@ class LogFileTest {
       Cbor.write(new CatalogChange.Batch(List.of(new CatalogChange.Released("vol0", 7))));
 
   @Test
-  void aLogHasTheBytesThatAreDrawn() {
+  void aLogMatchesTheDocumentedLayout() {
     assertThat(HexFormat.of().formatHex(log(3, new Entry(41, RELEASED))))
         .isEqualTo(
             "424b53434154"
@@ -37,7 +37,7 @@ class LogFileTest {
   }
 
   @Test
-  void aSnapshotHasTheBytesThatAreDrawn() {
+  void aSnapshotMatchesTheDocumentedLayout() {
     CatalogState.Snapshot empty = Catalogs.EMPTY.snapshot();
     assertThat(HexFormat.of().formatHex(LogFile.snapshot(1, new Entry(0, Cbor.write(empty)))))
         .isEqualTo(
@@ -60,7 +60,7 @@ class LogFileTest {
   }
 
   @Test
-  void whatWasWrittenIsReadBack() throws IOException {
+  void writtenDataIsReadBack() throws IOException {
     byte[] file = log(9, new Entry(0, new byte[] {1}), new Entry(1, new byte[] {2, 3}));
     LogFile.Contents contents = LogFile.read("log", Kind.LOG, 9, file);
     assertThat(contents.entries()).extracting(Entry::revision).containsExactly(0L, 1L);
@@ -69,7 +69,7 @@ class LogFileTest {
   }
 
   @Test
-  void aLogThatEndsAnywhereInItsLastEntryKeepsAllThatStandBefore() throws IOException {
+  void aLogTruncatedInItsLastEntryKeepsAllEarlierEntries() throws IOException {
     Entry[] entries = {new Entry(0, RELEASED), new Entry(1, RELEASED)};
     byte[] whole = log(1, entries);
     int firstEnd = log(1, entries[0]).length;
@@ -93,7 +93,7 @@ class LogFileTest {
   }
 
   @Test
-  void zeroesBehindTheLastEntryAreATornTail() throws IOException {
+  void zeroesAfterTheLastEntryAreATornTail() throws IOException {
     byte[] whole = log(1, new Entry(0, RELEASED));
     LogFile.Contents contents =
         LogFile.read("log", Kind.LOG, 1, Arrays.copyOf(whole, whole.length + 4096));
@@ -116,7 +116,7 @@ class LogFileTest {
   }
 
   @Test
-  void damageIsDescribedWithItsPlace() {
+  void damageIsReportedWithItsPosition() {
     byte[] damaged = log(1, new Entry(0, RELEASED), new Entry(1, RELEASED));
     damaged[LogFile.HEADER_BYTES + LogFile.ENTRY_HEADER_BYTES] ^= 0x01;
     int next = log(1, new Entry(0, RELEASED)).length;
@@ -141,7 +141,7 @@ class LogFileTest {
         .order(java.nio.ByteOrder.LITTLE_ENDIAN)
         .putInt(20, (int) crc.getValue());
     assertThatThrownBy(() -> LogFile.read("x", Kind.LOG, 1, newer))
-        .hasMessageContaining("format version 5, this release reads");
+        .hasMessageContaining("format version 5, but this release reads");
   }
 
   @Test

@@ -21,7 +21,7 @@ import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** Rule G10: runs leave nothing in the catalog that stays for ever. */
+/** Rule G10: runs leave nothing in the catalog permanently. */
 class OldCatalogTest {
   private static final int VOLUMES = 10;
   private static final long LOG_BYTES_MAX = 64 << 10;
@@ -41,7 +41,7 @@ class OldCatalogTest {
     staysSmall(100_000, 10);
   }
 
-  /** The last epoch of each name is kept for ever (rule K2). */
+  /** The last epoch of each name is kept forever (rule K2). */
   @Test
   void theNumberOfVolumeNamesIsLimited() throws IOException {
     Map<String, Long> epochs = new HashMap<>();

@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Random commands that often make sense: few volumes and servers, epochs and versions near the
+ * Random commands that are often valid: few volumes and servers, epochs and versions close to the
  * stored ones, and repeated runs.
  */
 final class RandomCommands {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class ScheduleRulesTest {
   /** Rule S1: schedules are in the catalog and change only by compare-and-set. */
   @Test
-  void aScheduleIsWrittenOverTheVersionThatTheWriterSaw() {
+  void aScheduleWriteRequiresTheVersionThatTheWriterSaw() {
     Command.ForCatalog write = new Command.WriteSchedule(schedule("nightly", 0, false));
     CatalogState one = after(Catalogs.EMPTY, write);
     assertThat(decide(one, write).reply()).as("again").isEqualTo(new Reply.Written(1));
@@ -33,7 +33,7 @@ class ScheduleRulesTest {
 
   /** Rule S1: all schedules together must fit into one reply. */
   @Test
-  void aFullCatalogTakesNoMoreSchedules() {
+  void aFullCatalogAcceptsNoMoreSchedules() {
     CatalogState state = Catalogs.EMPTY;
     for (int i = 0; i < 100; i++) {
       ScheduleRecord one = schedule("s" + i, 0, false);

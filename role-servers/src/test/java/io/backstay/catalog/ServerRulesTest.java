@@ -27,15 +27,16 @@ class ServerRulesTest {
   }
 
   @Test
-  void aServerThatAVolumeNeedsStays() {
+  void aServerThatAVolumeNeedsIsNotRemoved() {
     Refusal refusal = refused(GROUP, "a0");
     assertThat(refusal.found()).isEqualTo("1 volumes depend on it: vol0");
     assertThat(refusal.next())
-        .isEqualTo("backstay server drain a0; if it is lost for good, add --accept-gap");
+        .isEqualTo(
+            "run 'backstay server drain a0'; if the server is permanently lost, add --accept-gap");
   }
 
   @Test
-  void aServerThatAScheduleNamesStays() {
+  void aServerThatAScheduleNamesIsNotRemoved() {
     CatalogState state = after(GROUP, new Command.WriteSchedule(schedule("nightly", 0, false)));
     Refusal refusal = refused(state, "a1");
     assertThat(refusal.next()).isEqualTo("backstay schedule remove nightly");
@@ -43,7 +44,7 @@ class ServerRulesTest {
 
   /** Rule N4. */
   @Test
-  void aHostLeavesWithAllItsServersOrWithNone() {
+  void aHostAndItsServersAreRemovedAtomically() {
     ServerRecord proxy = new ServerRecord("p2", Role.PROXY, "h2", "h:2", "");
     ServerRecord archive = new ServerRecord("a2", Role.ARCHIVE, "h2", "h:3", "");
     CatalogState one = after(GROUP, new Command.WriteServer(archive, 0));
@@ -56,7 +57,7 @@ class ServerRulesTest {
   }
 
   @Test
-  void oneOfEachRoleStays() {
+  void theLastServerOfARoleIsNotRemoved() {
     CatalogState gone = after(GROUP, new Command.RemoveServer("a1"));
     assertThat(gone.servers()).containsOnlyKeys("a0");
     assertThat(decide(gone, new Command.RemoveServer("a1")).changes()).as("again").isEmpty();

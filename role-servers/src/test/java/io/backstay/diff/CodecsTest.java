@@ -24,7 +24,7 @@ class CodecsTest {
         "none", "gzip", "gzip:1", "gzip:9", "snappy", "lzma", "lzma:9", "lz4", "lz4:9", "zstd",
         "zstd:9"
       })
-  void whatWasCompressedUnpacksToTheSame(String compression) throws Exception {
+  void compressedDataUnpacksUnchanged(String compression) throws Exception {
     try (Codecs codecs = new Codecs()) {
       for (int seed = 0; seed < 30; seed++) {
         ByteBuffer raw = content(seed, 1 + new Random(seed).nextInt(40));
@@ -65,7 +65,7 @@ class CodecsTest {
 
   @ParameterizedTest
   @EnumSource(mode = Mode.EXCLUDE, names = "NONE")
-  void aPayloadThatUnpacksToMoreThanItsRecordHasIsRefused(Compression.Type type) {
+  void aPayloadThatUnpacksLargerThanItsRecordIsRefused(Compression.Type type) {
     ByteBuffer raw = compressible(1, 16);
     ByteBuffer stored = ByteBuffer.allocateDirect(Codecs.roomFor(raw.remaining()));
     try (Codecs codecs = new Codecs()) {
@@ -81,7 +81,7 @@ class CodecsTest {
   }
 
   @Test
-  void whatIsPutBehindAPayloadIsRefusedWhereTheCodecCanTell() {
+  void trailingBytesAreRefusedIfTheCodecCanDetectThem() {
     ByteBuffer raw = compressible(1, 16);
     try (Codecs codecs = new Codecs()) {
       for (Compression.Type type :

@@ -22,8 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DiffApplyTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 512, 4096})
-  void onADeviceOfAnyAlignmentItChangesTheDiffsSectorsAndNoOthers(int alignment)
-      throws IOException {
+  void anApplyChangesOnlyTheDiffsSectorsAtAnyAlignment(int alignment) throws IOException {
     for (int seed = 0; seed < 100; seed++) {
       RandomLog log = new RandomLog(seed);
       byte[] image = log.image();
@@ -41,7 +40,7 @@ class DiffApplyTest {
   }
 
   @Test
-  void doneAgainItChangesNothing() throws IOException {
+  void anApplyIsIdempotent() throws IOException {
     byte[] image = new byte[65536];
     BlockDevice device = device(4096, image);
     byte[] wdiff = Wdiffs.sample("s512.sorted.snappy.wdiff");
@@ -55,7 +54,7 @@ class DiffApplyTest {
   }
 
   @Test
-  void aDiffThatReachesBehindTheImageIsRefused() throws IOException {
+  void aDiffThatExtendsPastTheImageIsRefused() throws IOException {
     BlockDevice device = device(4096, new byte[8192]);
     byte[] wdiff =
         Wdiffs.written(

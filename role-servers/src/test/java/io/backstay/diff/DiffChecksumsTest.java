@@ -3,10 +3,10 @@ package io.backstay.diff;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.history.KeptDiff;
+import io.backstay.archive.diffs.KeptDiff;
+import io.backstay.archive.points.TestDiffs;
 import io.backstay.model.Compression;
 import io.backstay.model.Point;
-import io.backstay.points.TestDiffs;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
@@ -96,12 +96,12 @@ class DiffChecksumsTest {
   }
 
   @Test
-  void damageInTheDataIsNoticed() throws IOException {
+  void damageInTheDataIsDetected() throws IOException {
     assertNoticed(sidecar.tableAt() / 2);
   }
 
   @Test
-  void damageInTheTableIsNoticed() throws IOException {
+  void damageInTheTableIsDetected() throws IOException {
     assertNoticed(sidecar.tableAt() + 9);
   }
 

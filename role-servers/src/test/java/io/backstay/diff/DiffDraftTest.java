@@ -18,14 +18,14 @@ import org.junit.jupiter.api.Test;
 class DiffDraftTest {
   private static final int MEMORY_BYTES = 16384;
 
-  /** Its devices accept only complete blocks of 4096 bytes in aligned buffers. */
+  /** This disk's devices accept only whole 4096-byte blocks in aligned buffers. */
   private final MemoryDisk disk = new MemoryDisk();
 
   private final Directory directory = disk.directory("/d");
   private final Random random = new Random(5);
 
   @Test
-  void piecesOfAnySizeStandOneBehindTheOther() throws IOException {
+  void piecesOfAnySizeAreStoredContiguously() throws IOException {
     ByteArrayOutputStream expected = new ByteArrayOutputStream();
     try (DiffDraft draft = draft()) {
       for (int i = 0; i < 50; i++) {
@@ -42,7 +42,7 @@ class DiffDraftTest {
   }
 
   @Test
-  void wholeBlocksThatLieAlignedAreWrittenAsTheyLie() throws IOException {
+  void wholeAlignedBlocksAreWrittenWithoutCopying() throws IOException {
     List<String> writes = new ArrayList<>();
     try (DiffDraft draft = draft()) {
       disk.beforeEachOperation(operation -> {
@@ -54,7 +54,7 @@ class DiffDraftTest {
   }
 
   @Test
-  void itsBytesAreDurableWhenItWasSynced() throws IOException {
+  void aDraftIsDurableAfterASync() throws IOException {
     ByteBuffer content = piece(3 * MEMORY_BYTES + 5);
     byte[] expected = bytes(content);
     DiffDraft draft = draft();
@@ -67,7 +67,7 @@ class DiffDraftTest {
   }
 
   @Test
-  void whatHasNoNameIsGoneWhenItIsClosed() throws IOException {
+  void anUnnamedDraftIsDeletedOnClose() throws IOException {
     try (DiffDraft draft = draft()) {
       draft.write(piece(100000));
     }
@@ -75,7 +75,7 @@ class DiffDraftTest {
   }
 
   @Test
-  void whatAnEarlierProcessLeftUnderItsNameIsNotInIt() throws IOException {
+  void aDraftContainsNoLeftoversFromAnEarlierProcess() throws IOException {
     try (BlockDevice old = directory.createDevice("draft.tmp", 1 << 20)) {
       old.flush();
     }

@@ -10,6 +10,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.Session;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.DiffSidecar;
@@ -27,7 +28,7 @@ class DiffInputTest {
   private final Directory directory = disk.directory("/diffs");
 
   @Test
-  void whatWasWrittenIsReadAsItsSidecarSays() throws IOException {
+  void writtenDataIsReadBackAccordingToItsSidecar() throws IOException {
     DiffSidecar sidecar = write();
     try (DiffMerge diffs = stored(sidecar)) {
       int stretches = 0;
@@ -40,7 +41,7 @@ class DiffInputTest {
   }
 
   @Test
-  void aRottenBitIsFoundByItsBlockAlsoInAPayloadThatNobodyAsksFor() throws IOException {
+  void aFlippedBitIsDetectedByItsBlockEvenInAnUnreadPayload() throws IOException {
     DiffSidecar sidecar = write();
     disk.rot("/diffs/d.wdiff", 280_000, 3);
     try (DiffMerge diffs = stored(sidecar)) {
@@ -50,12 +51,13 @@ class DiffInputTest {
               })
           .isInstanceOf(CorruptDiffException.class)
           .hasMessageStartingWith(
-              "d.wdiff: %d bytes at 262144 have CRC32C ".formatted(sidecar.fileBytes() - 262144));
+              "d.wdiff: %d bytes at offset 262144 have CRC32C "
+                  .formatted(sidecar.fileBytes() - 262144));
     }
   }
 
   @Test
-  void aFileOfAnotherLengthIsRefused() throws IOException {
+  void aFileOfTheWrongLengthIsRefused() throws IOException {
     DiffSidecar sidecar = write();
     try (AppendFile file = directory.append("d.wdiff")) {
       file.append(ByteBuffer.allocate(1));
@@ -63,7 +65,7 @@ class DiffInputTest {
     assertThatThrownBy(() -> stored(sidecar))
         .isInstanceOf(CorruptDiffException.class)
         .hasMessage(
-            "d.wdiff has %d bytes, its sidecar says %d"
+            "d.wdiff has %d bytes, but its sidecar says %d"
                 .formatted(sidecar.fileBytes() + 1, sidecar.fileBytes()));
   }
 
@@ -89,8 +91,8 @@ class DiffInputTest {
   }
 
   private static DiffSidecar sidecar(long fileBytes, Bytes packs, Bytes checksums) {
-    Cut begin = new Cut(1, 0, 10, Instant.EPOCH, Optional.empty(), false, Optional.empty());
-    Cut end = new Cut(1, 99, 11, Instant.EPOCH, Optional.empty(), false, Optional.empty());
+    Cut begin = Brief.cut(1, 0, 10, Instant.EPOCH, Optional.empty(), false, Optional.empty());
+    Cut end = Brief.cut(1, 99, 11, Instant.EPOCH, Optional.empty(), false, Optional.empty());
     return new DiffSidecar(
         "vol0",
         new Session(1, Wdiffs.UUID, Optional.of(10L), 0),

@@ -23,7 +23,7 @@ class DiffMergeTest {
   private static final int SEEDS = 300;
 
   @Test
-  void anyMergeOfDiffsOfOneLogMakesTheImageThatTheLogMakes() throws IOException {
+  void anyMergeOfALogsDiffsGivesTheSameImageAsTheLog() throws IOException {
     for (int seed = 0; seed < SEEDS; seed++) {
       RandomLog log = new RandomLog(seed);
       byte[] image = log.image();
@@ -58,7 +58,7 @@ class DiffMergeTest {
   }
 
   @Test
-  void whatIsLeftOfAnOlderWriteBeforeAndBehindANewerKeepsItsData() throws IOException {
+  void anOlderWriteKeepsItsDataOnBothSidesOfANewerOne() throws IOException {
     byte[] older = Wdiffs.written(Compression.DEFAULT, out -> normal(out, 10, 6, 1));
     byte[] newer = Wdiffs.written(Compression.DEFAULT, out -> normal(out, 12, 2, 9));
     try (DiffMerge merge = Wdiffs.merge(older, newer)) {
@@ -77,7 +77,7 @@ class DiffMergeTest {
   }
 
   @Test
-  void ofThreeTheNewestWinsWhereverItIsAndTheMiddleOneElsewhere() throws IOException {
+  void theNewestOfThreeDiffsWinsAndTheMiddleOneWinsElsewhere() throws IOException {
     byte[] oldest = Wdiffs.written(Compression.NONE, out -> empty(out, 0, 10, Kind.ALLZERO));
     byte[] middle = Wdiffs.written(Compression.NONE, out -> normal(out, 2, 6, 1));
     byte[] newest = Wdiffs.written(Compression.NONE, out -> empty(out, 4, 1, Kind.DISCARD));
@@ -114,7 +114,7 @@ class DiffMergeTest {
   }
 
   @Test
-  void itHasTheUuidOfTheNewest() throws IOException {
+  void aMergeHasTheUuidOfTheNewestDiff() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     SessionUuid newest = new SessionUuid(7, 7);
     try (SortedDiffWriter writer =
@@ -130,7 +130,7 @@ class DiffMergeTest {
 
   @ParameterizedTest
   @EnumSource(names = {"SNAPPY", "ZSTD", "LZ4"})
-  void aPayloadThatSurvivesWholePassesOnAsItIsStored(Compression.Type type) throws IOException {
+  void aFullyRetainedPayloadIsPassedThroughAsStored(Compression.Type type) throws IOException {
     Compression compression = new Compression(type, 0);
     byte[] wdiff = Wdiffs.written(compression, out -> normal(out, 10, 6, 1));
     Recorded recorded = new Recorded(Wdiffs.sorted(wdiff));
@@ -143,7 +143,7 @@ class DiffMergeTest {
   }
 
   @Test
-  void whatANewerOneCoversWholeIsNeitherUnpackedNorLookedAt() throws IOException {
+  void aFullyOverwrittenPayloadIsNeitherUnpackedNorRead() throws IOException {
     Recorded older =
         new Recorded(
             Wdiffs.sorted(Wdiffs.written(Compression.DEFAULT, out -> normal(out, 10, 6, 1))));

@@ -16,7 +16,7 @@ class ErrandTest {
   }
 
   @Test
-  void whoeverWaitsHearsWhatEndedIt() {
+  void aWaiterReceivesTheErrandsFailure() {
     assertThatThrownBy(
             errand(() -> {
               throw new IOException("a disk");
@@ -37,7 +37,7 @@ class ErrandTest {
   }
 
   @Test
-  void anInterruptEndsTheWaitAndNotTheWork() throws IOException {
+  void anInterruptEndsTheWaitButNotTheWork() throws IOException {
     CountDownLatch go = new CountDownLatch(1);
     AtomicBoolean done = new AtomicBoolean();
     BackgroundTask errand =

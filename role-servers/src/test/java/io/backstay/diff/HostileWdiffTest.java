@@ -20,8 +20,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Damaged files are refused, or have the same content as before. They never give other data and
- * never cause an endless loop.
+ * Damaged files are either refused or yield their original content. They never yield different data
+ * or cause an endless loop.
  */
 @Extra
 class HostileWdiffTest {
@@ -38,7 +38,7 @@ class HostileWdiffTest {
         "s4096.sorted.zstd.wdiff",
         "r512.sorted.snappy.wdiff"
       })
-  void aSortedOneWithAWrongBitIsRefused(String name) {
+  void aSortedWdiffWithAFlippedBitIsRefused(String name) {
     byte[] sample = Wdiffs.sample(name);
     for (int seed = 0; seed < SEEDS; seed++) {
       byte[] damaged = flipped(sample, new Random(seed));
@@ -49,7 +49,7 @@ class HostileWdiffTest {
   }
 
   @Test
-  void aSortedOneThatWasCutOffIsRefusedWhereverThatWas() throws IOException {
+  void aSortedWdiffTruncatedAnywhereIsRefused() throws IOException {
     byte[] wdiff = Wdiffs.written(Compression.DEFAULT, new ManyPacks()::writeTo);
     // Including the ends of all packs.
     for (int length = 0; length < wdiff.length; length++)
@@ -57,7 +57,7 @@ class HostileWdiffTest {
   }
 
   @Test
-  void bytesBehindTheEndAreRefused() throws IOException {
+  void bytesAfterTheEndAreRefused() throws IOException {
     byte[] wdiff = Wdiffs.written(Compression.DEFAULT, new ManyPacks()::writeTo);
     refused(Arrays.copyOf(wdiff, wdiff.length + 1), "one byte more");
   }
@@ -76,7 +76,7 @@ class HostileWdiffTest {
         "s4096.indexed.zstd.lib.wdiff",
         "20231114221420-M--17-18.wdiff"
       })
-  void anIndexedOneWithAWrongBitIsRefusedOrSaysTheSame(String name) throws IOException {
+  void anIndexedWdiffWithAFlippedBitIsRefusedOrReadsTheSame(String name) throws IOException {
     byte[] sample = Wdiffs.sample(name);
     byte[] image = Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(sample));
     int refused = 0;
@@ -93,7 +93,7 @@ class HostileWdiffTest {
   }
 
   @Test
-  void anIndexedOneThatWasCutOffIsRefusedWhereverThatWas() {
+  void anIndexedWdiffTruncatedAnywhereIsRefused() {
     byte[] sample = Wdiffs.sample("s512.indexed.snappy.wdiff");
     for (int length = 0; length < sample.length; length++) {
       byte[] cut = Arrays.copyOf(sample, length);
@@ -104,40 +104,43 @@ class HostileWdiffTest {
   }
 
   @Test
-  void oneFormatIsNotTakenForTheOther() {
+  void oneFormatIsNotMistakenForTheOther() {
     assertThatThrownBy(() -> Wdiffs.merge(Wdiffs.sample("empty.indexed.wdiff")))
-        .hasMessage("a wdiff: it is an indexed wdiff, expected a sorted one");
+        .hasMessage("a wdiff: expected a sorted wdiff, but found an indexed one");
     assertThatThrownBy(() -> Wdiffs.indexed(Wdiffs.sample("empty.sorted.wdiff")))
-        .hasMessage("a wdiff: it is a sorted wdiff, expected an indexed one");
+        .hasMessage("a wdiff: expected an indexed wdiff, but found a sorted one");
   }
 
   @Test
-  void packsThatAreWholeButNotInOrderAreRefused() throws IOException {
+  void intactPacksOutOfOrderAreRefused() throws IOException {
     byte[] first = Wdiffs.written(Compression.NONE, out -> out.add(10, 5, Kind.DISCARD, NO_DATA));
     byte[] second = Wdiffs.written(Compression.NONE, out -> out.add(14, 1, Kind.DISCARD, NO_DATA));
     ByteBuffer both = ByteBuffer.allocate(first.length + 4096);
     both.put(first, 0, first.length - 4096).put(second, 32, second.length - 32);
     assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.merge(both.array())))
         .isInstanceOf(MalformedDiffException.class)
-        .hasMessageEndingWith("a record for sector 14, the one before it reaches to 15");
+        .hasMessageEndingWith(
+            "a record starts at sector 14, but the previous record extends to sector 15");
   }
 
   @Test
-  void anIndexThatIsNotInOrderIsRefused() {
+  void anUnsortedIndexIsRefused() {
     IndexRecord one = new IndexRecord(10, 4, Kind.DISCARD, Shown.NOTHING);
     IndexRecord two = new IndexRecord(13, 1, Kind.DISCARD, Shown.NOTHING);
     assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(one, two))))
         .isInstanceOf(MalformedDiffException.class)
-        .hasMessageEndingWith("a record for sector 13, the one before it reaches to 14");
+        .hasMessageEndingWith(
+            "a record starts at sector 13, but the previous record extends to sector 14");
   }
 
   @Test
-  void aPayloadThatReachesIntoTheIndexIsRefused() {
+  void aPayloadThatExtendsIntoTheIndexIsRefused() {
     Shown shown = new Shown(Compression.Type.ZSTD, 32, 40, 0, 1, 0);
     IndexRecord record = new IndexRecord(10, 1, Kind.NORMAL, shown);
     assertThatThrownBy(() -> Wdiffs.image(IMAGE_BYTES, 0, Wdiffs.indexed(indexed(record))))
         .isInstanceOf(MalformedDiffException.class)
-        .hasMessageEndingWith("a payload of 40 bytes at byte 32, the index begins at 32");
+        .hasMessageEndingWith(
+            "a payload of 40 bytes at byte 32 extends into the index, which begins at 32");
   }
 
   /** Without any payload. */
@@ -150,7 +153,7 @@ class HostileWdiffTest {
   }
 
   @Test
-  void anotherFileIsNoWdiff() {
+  void anUnrelatedFileIsNotAWdiff() {
     assertThatThrownBy(() -> Wdiffs.merge(Wdiffs.sample("s512.wlog")))
         .isInstanceOf(MalformedDiffException.class)
         .hasMessageStartingWith("a wdiff: not a wdiff");
@@ -163,7 +166,7 @@ class HostileWdiffTest {
     return damaged;
   }
 
-  /** Some hundred writes, which need several packs. */
+  /** A few hundred writes, which need several packs. */
   private static final class ManyPacks {
     void writeTo(SortedDiffWriter out) throws IOException {
       byte[] data = new byte[512];

@@ -57,12 +57,12 @@ class IndexedDiffReaderTest {
     }
   }
 
-  /** Once, each additional record took more time, up to hours (rule U10). */
+  /** Regression test: each additional record took more time, adding up to hours (rule U10). */
   @Test
-  void aShortFileIsNotUnpackedForHours() throws IOException {
+  void aShortFileCannotTakeHoursToUnpack() throws IOException {
     readAll(alternating(2));
     assertThatThrownBy(() -> readAll(alternating(100)))
         .isInstanceOf(MalformedDiffException.class)
-        .hasMessageContaining("again and again");
+        .hasMessageContaining("the same payloads too many times");
   }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** Extents are split as in walb: into powers of two, at addresses that are multiples of them. */
 class IndexedDiffWriterTest {
   @Test
-  void aDiscardOf5000SectorsAtSector100StandsInThePiecesThatWalbMakes() throws IOException {
+  void aDiscardOf5000SectorsAtSector100IsSplitAsWalbSplitsIt() throws IOException {
     assertThat(pieces(100, 5000, Kind.DISCARD))
         .containsExactly(
             "100/4",
@@ -36,14 +36,14 @@ class IndexedDiffWriterTest {
   }
 
   @Test
-  void fromSectorZeroThePiecesAreAsLongAsTheyMayBe() throws IOException {
+  void piecesStartingAtSectorZeroHaveTheMaximumLength() throws IOException {
     assertThat(pieces(0, 5001, Kind.ALLZERO))
         .containsExactly(
             "0/2048", "2048/2048", "4096/512", "4608/256", "4864/128", "4992/8", "5000/1");
   }
 
   @Test
-  void piecesOfAWriteShowTheirPartOfOnePayload() throws IOException {
+  void piecesOfAWriteReferToTheirPartOfOnePayload() throws IOException {
     ByteBuffer data = ByteBuffer.allocateDirect(3 * 512);
     for (int i = 0; i < data.capacity(); i++) data.put(i, (byte) (1 + i / 512));
     byte[] file =
@@ -63,7 +63,7 @@ class IndexedDiffWriterTest {
   }
 
   @Test
-  void aStretchThatBeginsBeforeTheEndOfTheOneBeforeIsRefused() {
+  void aRangeThatOverlapsThePreviousOneIsRefused() {
     assertThatIllegalArgumentException()
         .isThrownBy(() ->
             Wdiffs.writtenIndexed(

@@ -52,7 +52,7 @@ final class RandomLog {
           pack.addWrite(sector, sectors, 0);
           System.arraycopy(content, 0, image, from, bytes);
           data.put(content);
-          // The rest of a write's last block has no meaning.
+          // The rest of a write's last block is garbage.
           while (data.position() % blockBytes != 0) data.put((byte) random.nextInt());
         }
       }

@@ -32,7 +32,7 @@ class SortedDiffWriterTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"none", "snappy", "zstd:3"})
-  void itKnowsTheChecksumOfEach64KiBThatItWrote(String compression) throws IOException {
+  void theWriterRecordsTheChecksumOfEach64KiB(String compression) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.parse(compression))) {
       manyWrites(writer, 500);
@@ -48,7 +48,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void itKnowsTheFirstAddressOfEachPack() throws IOException {
+  void theWriterRecordsTheFirstAddressOfEachPack() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.DEFAULT)) {
       manyWrites(writer, 500);
@@ -63,7 +63,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void aPackThatHas2MiBOfDataIsWritten() throws IOException {
+  void aPackIsWrittenOnceItHas2MiBOfData() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.NONE)) {
       ByteBuffer data = random(1 << 20);
@@ -74,7 +74,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void whatIsLongerThan1MiBIsCut() throws IOException {
+  void aWriteLongerThan1MiBIsSplit() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.NONE)) {
       writer.add(100, 5000, Kind.DISCARD, NO_DATA);
@@ -92,7 +92,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void aPayloadThatWouldNotBecomeSmallerIsStoredAsItIs() throws IOException {
+  void anIncompressiblePayloadIsStoredUncompressed() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = Wdiffs.writer(out, Compression.parse("zstd"))) {
       writer.add(0, 8, Kind.NORMAL, random(4096));
@@ -105,7 +105,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void theSameContentHasTheSameBytesWhereverItLies() throws IOException {
+  void heapAndDirectBuffersProduceTheSameBytes() throws IOException {
     ByteBuffer direct = random(8192);
     byte[] onHeap = new byte[8192];
     direct.get(0, onHeap);
@@ -117,7 +117,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void aStretchThatBeginsBeforeTheEndOfTheOneBeforeIsRefused() {
+  void aRangeThatOverlapsThePreviousOneIsRefused() {
     assertThatIllegalArgumentException()
         .isThrownBy(() ->
             Wdiffs.written(
@@ -126,7 +126,7 @@ class SortedDiffWriterTest {
                   out.add(10, 5, Kind.DISCARD, NO_DATA);
                   out.add(14, 1, Kind.ALLZERO, NO_DATA);
                 }))
-        .withMessage("a record for sector 14 behind one that reaches to 15");
+        .withMessage("a record starts at sector 14, but the previous record extends to sector 15");
   }
 
   @Test
@@ -153,7 +153,7 @@ class SortedDiffWriterTest {
 
   @ParameterizedTest
   @ValueSource(ints = {2, 4})
-  void withThreadsOfItsOwnItHasTheSameBytes(int packs) throws IOException {
+  void aMultithreadedWriterProducesTheSameBytes(int packs) throws IOException {
     for (int seed = 0; seed < 20; seed++) {
       byte[] alone = Wdiffs.written(Compression.DEFAULT, new Mixture(seed)::writeTo);
       ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -171,7 +171,10 @@ class SortedDiffWriterTest {
     }
   }
 
-  /** Some MiB in all ways, with one buffer that is reused after each call if this is allowed. */
+  /**
+   * A few MiB written in every possible way, with one buffer that is reused after each call where
+   * allowed.
+   */
   private record Mixture(int seed) {
     void writeTo(SortedDiffWriter out) throws IOException {
       Random random = new Random(seed);
@@ -204,7 +207,7 @@ class SortedDiffWriterTest {
   }
 
   @Test
-  void anOutputThatFailsWhileThreadsAreAtItFailsTheWriter() {
+  void anOutputFailureWhileThreadsAreWorkingFailsTheWriter() {
     assertThatThrownBy(
             () -> {
               try (SortedDiffWriter writer =

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** One process writes the first part of a wdiff, and the next one continues with it (rule H5). */
+/** One process writes the first part of a wdiff, and the next one resumes it (rule H5). */
 class UnfinishedWdiffTest {
   private static final int WRITES = 600;
 
@@ -26,7 +26,7 @@ class UnfinishedWdiffTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 9, 500})
-  void whoGoesOnMakesTheSameFile(int first) throws IOException {
+  void aResumedWriterProducesTheSameFile(int first) throws IOException {
     try (DiffDraft draft = draft("alone", 0);
         SortedDiffWriter alone = begin(draft)) {
       writeFirst(alone, first);
@@ -35,7 +35,7 @@ class UnfinishedWdiffTest {
       draft.sync();
       long bytes = interrupted(first);
       try (DiffDraft left = draft("cut", bytes);
-          SortedDiffWriter next = SortedDiffWriter.goOn(left, left.open(), Compression.DEFAULT)) {
+          SortedDiffWriter next = SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT)) {
         write(next, first, WRITES);
         next.finish();
         left.sync();
@@ -48,18 +48,18 @@ class UnfinishedWdiffTest {
   }
 
   @Test
-  void damageIsNoticed() throws IOException {
+  void damageIsDetected() throws IOException {
     long bytes = interrupted(500);
     try (BlockDevice device = directory.openDevice("cut")) {
       device.write(8192, BufferPool.aligned(4096));
     }
     try (DiffDraft left = draft("cut", bytes)) {
-      assertThatThrownBy(() -> SortedDiffWriter.goOn(left, left.open(), Compression.DEFAULT))
+      assertThatThrownBy(() -> SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT))
           .isInstanceOf(MalformedDiffException.class);
     }
   }
 
-  /** After a loss of power, data that were not durable may be anything. */
+  /** After a power loss, data that was not durable may contain anything. */
   private long interrupted(int first) throws IOException {
     try (DiffDraft draft = draft("cut", 0);
         SortedDiffWriter writer = begin(draft)) {
@@ -91,7 +91,7 @@ class UnfinishedWdiffTest {
     writer.flush();
   }
 
-  /** Each ninth extent has no data. */
+  /** Every ninth extent has no data. */
   private static void write(SortedDiffWriter writer, int from, int end) throws IOException {
     for (int i = from; i < end; i++) {
       byte[] data = new byte[512 * (1 + i % 8)];

@@ -35,13 +35,13 @@ class MetadataFileTest {
   }
 
   @Test
-  void theFileIsExactlyWhatIsDrawn() throws IOException {
+  void theFileMatchesTheDocumentedLayout() throws IOException {
     file.publish(SAMPLE);
     assertThat(new String(directory.read("metadata"), StandardCharsets.UTF_8)).isEqualTo(GOLDEN);
   }
 
   @Test
-  void whatWasWrittenIsReadAndAnAbsentFileIsNothing() throws IOException {
+  void writtenDataIsReadBackAndAMissingFileIsEmpty() throws IOException {
     assertThat(file.load()).isEmpty();
     put(GOLDEN);
     assertThat(file.load()).contains(SAMPLE);
@@ -57,19 +57,20 @@ class MetadataFileTest {
         "\"gid\" : 7, \"gid\" : 8, checksum",
         "\"label\" : null, \"label\" : nul, 53 bytes"
       })
-  void damageIsSaidAndNeverReadRuleX9(String right, String wrong, String reason) throws Exception {
+  void damageIsReportedAndNeverReadRuleX9(String right, String wrong, String reason)
+      throws Exception {
     put(GOLDEN.replace(right, wrong));
     assertThatThrownBy(file::load)
         .isInstanceOf(DamagedMetadataException.class)
         .hasMessageContaining(reason);
   }
 
-  /** The file is good and must not count as lost. */
+  /** The file is intact and must not count as lost. */
   @Test
-  void aFileOfAnotherReleaseIsNotDamaged() throws Exception {
+  void aFileFromAnotherReleaseDoesNotCountAsDamaged() throws Exception {
     put(GOLDEN.replace("backstay-metadata 1", "backstay-metadata 2"));
     assertThatThrownBy(file::load)
         .isNotInstanceOf(DamagedMetadataException.class)
-        .hasMessageContaining("Nothing was changed. Start that release");
+        .hasMessageContaining("Nothing was changed. Use the release that wrote the file");
   }
 }

@@ -31,7 +31,7 @@ class TwinFileTest {
 
   @ParameterizedTest
   @EnumSource(FileDamage.class)
-  void whateverHappensToOneOfThemTheOtherHasTheSame(FileDamage damage) throws IOException {
+  void eitherCopySurvivesAnyDamageToTheOther(FileDamage damage) throws IOException {
     for (String name : new String[] {"metadata", "metadata-copy"}) {
       damage.on(directory, name);
       assertThat(file.load()).contains(NEWEST);
@@ -40,13 +40,13 @@ class TwinFileTest {
   }
 
   @Test
-  void aFileThatTheDiskDoesNotReadIsReplaced() throws IOException {
+  void anUnreadableFileIsReplaced() throws IOException {
     disk.failReads("/volumes/vol0/metadata", 0, 4096);
     assertThat(file.load()).contains(NEWEST);
   }
 
   @Test
-  void whereBothAreDamagedTheyCountAsLostAndKeepTheirBytes() throws IOException {
+  void twoDamagedCopiesCountAsLostAndKeepTheirBytes() throws IOException {
     FileDamage.ONE_BIT.on(directory, "metadata");
     FileDamage.HALF.on(directory, "metadata-copy");
     assertThat(file.load()).isEmpty();

@@ -9,7 +9,7 @@ import java.util.concurrent.locks.Condition;
 
 /**
  * A volume that records the order of its requests. The test decides when writes and flushes are
- * answered: at once while it is open.
+ * answered: immediately, while the gate is open.
  */
 final class GatedExport extends MemoryExport {
   private final Guard guard = new Guard();
@@ -32,7 +32,7 @@ final class GatedExport extends MemoryExport {
     }
   }
 
-  /** Answers the waiting requests, and later ones at once. */
+  /** Answers the waiting requests; later ones are answered immediately. */
   void open() {
     try (var _ = guard.hold()) {
       open = true;
@@ -40,7 +40,7 @@ final class GatedExport extends MemoryExport {
     while (keptNow() > 0) answerOne(0);
   }
 
-  /** From now on, all changes of the volume get this error. */
+  /** From now on, all changes to the volume fail with this error. */
   void fail(int with) {
     try (var _ = guard.hold()) {
       errno = with;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.IntSupplier;
 
-/** A volume in memory that answers each second request later, from its own thread. */
+/** A volume in memory that answers every second request later, from its own thread. */
 final class LateExport extends MemoryExport implements AutoCloseable {
   private final LinkedBlockingQueue<Runnable> work = new LinkedBlockingQueue<>();
   private final Thread worker = Thread.ofPlatform().daemon().start(this::work);
@@ -24,7 +24,7 @@ final class LateExport extends MemoryExport implements AutoCloseable {
   }
 
   private int atOnceOrLater(IntSupplier request, Answer answer) {
-    // After waiting requests, in order: requests of one client may overlap.
+    // Queue behind waiting requests to keep the order: one client's requests may overlap.
     if (requests++ % 2 == 0 && work.isEmpty()) return request.getAsInt();
     work.add(() -> answer.done(request.getAsInt()));
     return LATER;

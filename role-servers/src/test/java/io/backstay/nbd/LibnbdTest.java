@@ -59,8 +59,8 @@ class LibnbdTest {
   }
 
   private static void nbdsh(String script, String... options) throws Exception {
-    // The Debian package works only with the system's Python, so a user's own one must not come
-    // first.
+    // The Debian package works only with the system's Python, so a user's own Python must not come
+    // first in PATH.
     List<String> command = new ArrayList<>(List.of("env", "PATH=/usr/bin:/bin", "nbdsh"));
     command.addAll(List.of(options));
     command.addAll(List.of("-c", FAILS, "-c", script));
@@ -74,7 +74,7 @@ class LibnbdTest {
   }
 
   @Test
-  void everyCommandWithEveryFlag() throws Exception {
+  void everyCommandWorksWithEveryFlag() throws Exception {
     connected(
         """
         import random
@@ -118,7 +118,7 @@ class LibnbdTest {
   }
 
   @Test
-  void blockStatusTellsOfTheWholeRange() throws Exception {
+  void blockStatusCoversTheWholeRange() throws Exception {
     connected(
         """
         h.zero(h.get_size(), 0)
@@ -144,7 +144,7 @@ class LibnbdTest {
 
   /** The client's own checks are disabled. */
   @Test
-  void malformedRequestsAreRefusedAndTheConnectionGoesOn() throws Exception {
+  void malformedRequestsAreRefusedAndTheConnectionStaysOpen() throws Exception {
     connected(
         """
         h.pwrite(b'before' + bytes(506), 0)
@@ -174,7 +174,7 @@ class LibnbdTest {
   }
 
   @Test
-  void requestsAsLargeAsIsOffered() throws Exception {
+  void requestsOfTheAdvertisedMaximumSizeWork() throws Exception {
     connected(
         """
         most = h.get_block_size(nbd.SIZE_MAXIMUM)
@@ -192,7 +192,7 @@ class LibnbdTest {
   }
 
   @Test
-  void manyAreInFlightOnSeveralConnections() throws Exception {
+  void manyRequestsCanBeInFlightOnSeveralConnections() throws Exception {
     connected(
         """
         assert h.can_multi_conn()
@@ -245,7 +245,7 @@ class LibnbdTest {
   }
 
   @Test
-  void optionsOneByOne() throws Exception {
+  void optionsCanBeNegotiatedOneByOne() throws Exception {
     for (NbdListener listener : List.of(served.unix, served.tcp))
       nbdsh(
           """
@@ -283,7 +283,7 @@ class LibnbdTest {
   }
 
   @Test
-  void overTls() throws Exception {
+  void aClientIsServedOverTls() throws Exception {
     try (CertifiedGroup group =
             new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
         NbdServer server =

@@ -25,7 +25,7 @@ class LimitsTest {
   private static final int KIB = 1024;
   private static final int MIB = 1024 * KIB;
 
-  /** Maximum amount of data from one read of a socket, by which a limit may be exceeded. */
+  /** Maximum size of one socket read. A limit may be exceeded by this much. */
   private static final int READ_BYTES = 256 * KIB;
 
   @TempDir Path directory;
@@ -75,7 +75,7 @@ class LimitsTest {
   }
 
   @Test
-  void aConnectionIsReadNoMoreWhileTooManyBytesWaitForTheirAnswers() throws Exception {
+  void aConnectionIsPausedWhileTooManyBytesArePending() throws Exception {
     serve(64 * KIB, 64 * MIB, 100_000);
     int count = 2000;
     export.shut();
@@ -98,7 +98,7 @@ class LimitsTest {
   }
 
   @Test
-  void aConnectionIsReadNoMoreWhileTooManyRequestsWaitForTheirAnswers() throws Exception {
+  void aConnectionIsPausedWhileTooManyRequestsArePending() throws Exception {
     serve(64 * MIB, 64 * MIB, 10);
     int count = 20_000;
     export.shut();
@@ -122,7 +122,7 @@ class LimitsTest {
   }
 
   @Test
-  void allConnectionsTogetherStopAtTheTotalAndGoOnAfterwards() throws Exception {
+  void allConnectionsPauseAtTheGlobalLimitAndThenResume() throws Exception {
     serve(64 * MIB, 256 * KIB, 100_000);
     export.shut();
     List<RawClient> clients = new ArrayList<>();
@@ -144,7 +144,7 @@ class LimitsTest {
   }
 
   @Test
-  void halvesOfLargeWritesDoNotWaitForEachOtherForEver() throws Exception {
+  void partlyReceivedLargeWritesDoNotDeadlock() throws Exception {
     serve(64 * MIB, 256 * KIB, 100);
     List<RawClient> clients = new ArrayList<>();
     for (int i = 0; i < 4; i++) clients.add(client());
@@ -171,7 +171,7 @@ class LimitsTest {
   }
 
   @Test
-  void whoDoesNotTakeItsAnswersIsReadNoMoreUntilItDoes() throws Exception {
+  void aClientIsPausedUntilItReadsItsAnswers() throws Exception {
     serve(64 * MIB, 64 * MIB, 100_000);
     int count = 1000;
     try (RawClient client = client()) {
@@ -189,7 +189,7 @@ class LimitsTest {
   }
 
   @Test
-  void manyLargeReadsInOnePieceTakeNoMoreMemoryThanFew() throws Exception {
+  void manyLargeReadsInOneBatchNeedNoMoreMemoryThanAFew() throws Exception {
     serve(64 * MIB, 64 * MIB, 100_000);
     int count = 500;
     ByteBuffer all = ByteBuffer.allocate(count * NbdProtocol.REQUEST_BYTES);
@@ -210,7 +210,7 @@ class LimitsTest {
 
   @Extra
   @Test
-  void whoTakesNoAnswersIsCutWhenItsMemoryIsWaitedFor() throws Exception {
+  void aClientThatReadsNoAnswersIsDisconnectedWhenItsMemoryIsNeeded() throws Exception {
     serve(64 * MIB, MIB, 100);
     try (RawClient deaf = client();
         RawClient other = client()) {
@@ -219,9 +219,12 @@ class LimitsTest {
     }
   }
 
-  /** Otherwise, a client could stop those of all other volumes, for which it has no certificate. */
+  /**
+   * Otherwise, a client could block the clients of all other volumes, without a certificate for
+   * them.
+   */
   @Test
-  void whoSendsAByteNowAndThenIsCutWhenItsMemoryIsWaitedFor() throws Exception {
+  void aClientThatTricklesBytesIsDisconnectedWhenItsMemoryIsNeeded() throws Exception {
     Time faster =
         new OtherTime(Time.system()) {
           @Override
@@ -248,12 +251,12 @@ class LimitsTest {
         LockSupport.parkNanos(50_000_000);
       }
     } catch (IOException e) {
-      // It was cut.
+      // The server closed the connection.
     }
   }
 
   @Test
-  void eachExportHasSoManyConnections() throws Exception {
+  void eachExportHasAConnectionLimit() throws Exception {
     serve(MIB, MIB, 10);
     served.server.add(new MemoryExport("other", MIB), WriteCache.DURABLE);
     List<RawClient> clients = new ArrayList<>();
@@ -269,7 +272,7 @@ class LimitsTest {
     clientThatMayHaveToAskAgain().close();
   }
 
-  /** The server notices closed connections only after some time, so this tries again. */
+  /** The server notices closed connections only after some time, so this retries. */
   private RawClient clientThatMayHaveToAskAgain() {
     while (true) {
       try {
@@ -281,7 +284,7 @@ class LimitsTest {
   }
 
   @Test
-  void whoWaitsAndLeavesGivesItsPlaceBack() throws Exception {
+  void aWaitingClientThatLeavesFreesItsSlot() throws Exception {
     serve(MIB, MIB, 1);
     try (RawClient old = client()) {
       export.shut();
@@ -299,7 +302,7 @@ class LimitsTest {
   }
 
   @Test
-  void thoseWhoSayNothingKeepNobodyOut() throws Exception {
+  void idleConnectionsDoNotLockOthersOut() throws Exception {
     serve(MIB, MIB, 10);
     List<RawClient> silent = new ArrayList<>();
     for (int i = 0; i < 20; i++) silent.add(RawClient.connect(served.tcpAddress()));
@@ -312,7 +315,7 @@ class LimitsTest {
   }
 
   @Test
-  void endlessOptionsAndLongOnesEndTheConnection() throws Exception {
+  void endlessOrOversizedOptionsCloseTheConnection() throws Exception {
     serve(MIB, MIB, 10);
     try (RawClient client = RawClient.greeted(served.unixAddress())) {
       for (int i = 0; i < 8; i++) client.option(NbdProtocol.OPT_LIST);
@@ -326,7 +329,7 @@ class LimitsTest {
   }
 
   @Test
-  void whoChoosesNoExportInTimeIsClosed() throws Exception {
+  void aClientThatChoosesNoExportInTimeIsDisconnected() throws Exception {
     serve(MIB, MIB, 10);
     try (RawClient silent = RawClient.connect(served.unixAddress());
         RawClient greeted = RawClient.greeted(served.tcpAddress());
@@ -339,7 +342,7 @@ class LimitsTest {
   }
 
   @Test
-  void requestsAreAtMostAsLongAsTheLimitSays() throws Exception {
+  void requestLengthIsLimited() throws Exception {
     serve(64 * MIB, 64 * MIB, 10);
     try (RawClient client = client()) {
       client.store(0, new byte[MIB]);

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 
-/** A volume in one piece of memory that answers everything at once. */
+/** A volume in a single buffer that answers every request immediately. */
 class MemoryExport implements Export {
   private final String name;
   private final ByteBuffer bytes;
@@ -22,7 +22,7 @@ class MemoryExport implements Export {
     return Optional.of(1L);
   }
 
-  /** As if its memory ended there. */
+  /** Behaves as if its memory ended at this size. */
   void resize(long newSizeBytes) {
     sizeBytes = newSizeBytes;
   }

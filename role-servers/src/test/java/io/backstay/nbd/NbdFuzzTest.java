@@ -39,7 +39,7 @@ class NbdFuzzTest {
 
   @TempDir Path directory;
 
-  /** Fails on any invalid request, and records the data after the valid ones. */
+  /** Fails on any invalid request, and tracks the data that results from the valid ones. */
   private static final class StrictExport extends MemoryExport {
     private final AtomicInteger calls = new AtomicInteger();
     private final Map<String, Integer> kinds = new ConcurrentHashMap<>();
@@ -118,7 +118,7 @@ class NbdFuzzTest {
 
   // ---- the data to send
 
-  /** A conversation that is valid up to a point, with damage. */
+  /** A conversation that is valid at first and then corrupted. */
   private static byte[] conversation(Random random) {
     ByteBuffer bytes = ByteBuffer.allocate(1 << 18);
     bytes.putInt(random.nextInt(20) == 0 ? random.nextInt() : random.nextInt(4));
@@ -206,7 +206,7 @@ class NbdFuzzTest {
   }
 
   @Test
-  void theExportSeesOnlyWhatItCanDoWhateverIsSent() {
+  void theExportSeesOnlyValidRequestsWhateverIsSent() {
     StrictExport export = new StrictExport();
     for (int seed = 0; seed < SEEDS; seed++) {
       InFlight inFlight = new InFlight(1 << 20);
@@ -237,7 +237,7 @@ class NbdFuzzTest {
     assertUndamaged(export);
   }
 
-  /** The data must be those of the valid requests, in their order. */
+  /** The data must be the result of the valid requests, applied in order. */
   private static void assertUndamaged(StrictExport export) {
     ByteBuffer all = ByteBuffer.allocate(Served.SIZE_BYTES);
     assertThat(export.read(0, all, _ -> {})).isZero();
@@ -281,7 +281,7 @@ class NbdFuzzTest {
   }
 
   @Test
-  void othersGoOnWhateverIsSent() throws IOException {
+  void otherClientsContinueWhateverIsSent() throws IOException {
     StrictExport export = new StrictExport();
     try (Served served = new Served(directory, export);
         RawClient other = RawClient.usingAll(Served.NAME, served.unixAddress())) {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The requests to a volume are counted by kind, whether they are answered at once or later. */
+/** The requests to a volume are counted by kind, whether they are answered immediately or later. */
 @Timeout(60)
 class NbdMetersTest {
   private static final int BLOCK = 4096;
@@ -81,7 +81,7 @@ class NbdMetersTest {
     assertThat(bytes("zeroes")).isEqualTo(10 * 4 * BLOCK);
   }
 
-  /** As from a client with a deep queue. All of them are answered at once. */
+  /** As sent by a client with a deep queue. All requests are answered immediately. */
   @Test
   void everyRequestOfABatchIsCounted() throws IOException {
     int depth = 64;
@@ -100,7 +100,7 @@ class NbdMetersTest {
   }
 
   @Test
-  void howLongARequestWaitsForTheVolumeIsMeasured() throws Exception {
+  void theTimeARequestWaitsForTheVolumeIsMeasured() throws Exception {
     GatedExport gated = new GatedExport();
     try (Served waiting = new Served(Files.createDirectory(directory.resolve("w")), gated);
         RawClient client = RawClient.using(Served.NAME, waiting.unixAddress())) {
@@ -124,7 +124,7 @@ class NbdMetersTest {
   }
 
   @Test
-  void whatFailsAndWhatIsRefusedIsCountedApart() throws IOException {
+  void failuresAndRefusalsAreCountedSeparately() throws IOException {
     GatedExport gated = new GatedExport();
     gated.fail(Errno.EIO);
     served.server.remove(Served.NAME);
@@ -142,7 +142,7 @@ class NbdMetersTest {
   }
 
   @Test
-  void aVolumeThatIsServedNoMoreHasNoMeters() throws IOException {
+  void aVolumeThatIsNoLongerServedHasNoMeters() throws IOException {
     try (RawClient client = RawClient.using(Served.NAME, served.unixAddress());
         RawClient other = RawClient.using(Served.NAME, served.tcpAddress())) {
       client.store(0, new byte[BLOCK]);

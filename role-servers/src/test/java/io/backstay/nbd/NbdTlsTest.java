@@ -100,8 +100,7 @@ class NbdTlsTest {
     assertThat(NbdTools.run("nbdinfo", uri))
         .contains("using structured packets")
         .contains("with TLS")
-        // Rule L8: false for other machines. This client uses loopback, which counts as this
-        // machine.
+        // Rule L8: false for remote clients. This client uses loopback, which counts as local.
         .contains("can_multi_conn: true");
     byte[] bytes = new byte[SIZE_BYTES];
     for (int i = 0; i < bytes.length; i++) bytes[i] = (byte) (i * 7 + i / 4096);
@@ -113,7 +112,7 @@ class NbdTlsTest {
   }
 
   @Test
-  void itSeesNoOtherVolume() throws Exception {
+  void aClientSeesNoOtherVolume() throws Exception {
     NbdTools.need("nbdinfo");
     Path certificates = client();
     assertThat(NbdTools.run("nbdinfo", "--list", uri("", certificates)))
@@ -128,14 +127,14 @@ class NbdTlsTest {
   }
 
   @Test
-  void theOnlyVolumeThatItMayUseNeedsNoName() throws Exception {
+  void aClientWithOneVolumeNeedNotNameIt() throws Exception {
     NbdTools.need("nbdinfo");
     assertThat(NbdTools.run("nbdinfo", "--size", uri("", client(group, "secret"))))
         .isEqualToIgnoringNewLines(String.valueOf(SIZE_BYTES));
   }
 
   @Test
-  void itMayUseSeveral() throws Exception {
+  void aCertificateMayAllowSeveralVolumes() throws Exception {
     NbdTools.need("nbdinfo");
     Path certificates = client(group, Served.NAME, "secret", "later");
     NbdTools.run("nbdinfo", uri(Served.NAME, certificates));
@@ -158,7 +157,7 @@ class NbdTlsTest {
   }
 
   @Test
-  void anOperatorMayUseAllAndNoServerAny() throws Exception {
+  void anOperatorMayUseAllVolumesAndAServerNone() throws Exception {
     NbdTools.need("nbdinfo");
     for (Role role : Role.values()) {
       if (role == Role.CLIENT) continue;
@@ -184,7 +183,7 @@ class NbdTlsTest {
   }
 
   @Test
-  void aCertificateThatIsOverIsRefused() throws Exception {
+  void anExpiredCertificateIsRefused() throws Exception {
     NbdTools.need("nbdinfo");
     Time past = new FixedTime(Instant.now().minus(Duration.ofDays(2)));
     Path files = directory.resolve("pki-past");
@@ -215,9 +214,9 @@ class NbdTlsTest {
     assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, onlyCa)).exit()).isNotZero();
   }
 
-  /** Each user of the machine can reach loopback (rule U7). */
+  /** Every user of the host can reach loopback (rule U7). */
   @Test
-  void onLoopbackACertificateIsNeededToo() throws Exception {
+  void aCertificateIsRequiredEvenOnLoopback() throws Exception {
     NbdTools.need("nbdinfo");
     listener = server.listenTcp("127.0.0.1:0", any -> true);
     assertThat(NbdTools.run("nbdinfo", uri(Served.NAME, client()))).contains("with TLS");
@@ -233,7 +232,7 @@ class NbdTlsTest {
 
   /** Rule U8: the name may later belong to another volume, or to an export. */
   @Test
-  void aCertificateIsForOneVolumeAndNotForItsName() throws Exception {
+  void aCertificateIsBoundToTheVolumeNotToItsName() throws Exception {
     NbdTools.need("nbdinfo");
     assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, client(group, 2, Served.NAME))).exit())
         .as("of an earlier volume")
@@ -252,7 +251,7 @@ class NbdTlsTest {
   }
 
   @Test
-  void nobodyIsServedPlain() throws Exception {
+  void noClientIsServedWithoutTls() throws Exception {
     NbdTools.need("nbdinfo");
     NbdTools.Outcome refused = NbdTools.outcome("nbdinfo", uri("nbd", Served.NAME, ""));
     assertThat(refused.exit()).isNotZero();
@@ -260,7 +259,7 @@ class NbdTlsTest {
   }
 
   @Test
-  void whatTheClientSaysBehindStartTlsIsNeverTakenForEncrypted() throws Exception {
+  void plaintextSentAfterStartTlsIsNeverTreatedAsEncrypted() throws Exception {
     String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
     try (RawClient client =
         RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 
-/** Other NBD clients than our own. If a tool is missing, its test is skipped with a message. */
+/** Third-party NBD clients. If a tool is missing, its test is skipped with a message. */
 public final class NbdTools {
   private NbdTools() {}
 

@@ -33,7 +33,7 @@ class NegotiationTest {
   }
 
   @Test
-  void goTellsSizeFlagsNameDescriptionAndBlockSizes() throws IOException {
+  void goReportsSizeFlagsNameDescriptionAndBlockSizes() throws IOException {
     try (RawClient client = greeted()) {
       List<RawClient.Reply> replies =
           client.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME, NbdProtocol.INFO_NAME));
@@ -65,7 +65,7 @@ class NegotiationTest {
   }
 
   @Test
-  void malformedOptionsAreInvalidAndTheConnectionStays() throws IOException {
+  void malformedOptionsAreInvalidAndTheConnectionStaysOpen() throws IOException {
     byte[] tooLongName = {0, 0, 0, 99, 'x', 0, 0};
     try (RawClient client = greeted()) {
       client.option(NbdProtocol.OPT_STRUCTURED_REPLY);
@@ -103,7 +103,7 @@ class NegotiationTest {
   }
 
   @Test
-  void anOldClientThatAsksForWhatIsNotThereIsClosed() throws IOException {
+  void anOldClientThatRequestsAnUnknownExportIsDisconnected() throws IOException {
     try (RawClient client = greeted()) {
       client.send(NbdSocket.option(NbdProtocol.OPT_EXPORT_NAME, new byte[] {'x'}));
       assertThat(client.isClosed()).isTrue();
@@ -111,7 +111,7 @@ class NegotiationTest {
   }
 
   @Test
-  void requestsThatFollowGoAtOnceAreAnswered() throws IOException {
+  void requestsSentRightAfterGoAreAnswered() throws IOException {
     try (RawClient client = greeted()) {
       ByteBuffer go = NbdSocket.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip();
       ByteBuffer both = ByteBuffer.allocate(go.remaining() + NbdProtocol.REQUEST_BYTES);

@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** An NBD client that sends single messages, so that a test can also send invalid ones. */
+/** An NBD client that sends individual messages, so that a test can also send invalid ones. */
 public final class RawClient implements AutoCloseable {
   private final NbdSocket socket;
   boolean structured;
@@ -30,12 +30,12 @@ public final class RawClient implements AutoCloseable {
     this.socket = socket;
   }
 
-  /** Connected, without any message yet. */
+  /** Connects without exchanging any message. */
   static RawClient connect(SocketAddress address) throws IOException {
     return new RawClient(NbdSocket.connect(address));
   }
 
-  /** Connected, after the exchange of flags. */
+  /** Connects and exchanges flags. */
   static RawClient greeted(SocketAddress address) throws IOException {
     RawClient client = connect(address);
     client.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);

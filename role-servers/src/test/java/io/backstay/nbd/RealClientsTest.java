@@ -57,7 +57,7 @@ class RealClientsTest {
   }
 
   @Test
-  void nbdinfoSeesAllThatIsOffered() throws Exception {
+  void nbdinfoSeesAllAdvertisedFeatures() throws Exception {
     NbdTools.need("nbdinfo");
     for (String uri : uris()) {
       JsonNode told = new ObjectMapper().readTree(NbdTools.run("nbdinfo", "--json", uri));
@@ -99,7 +99,7 @@ class RealClientsTest {
   }
 
   @Test
-  void nbdcopyBringsAnImageInAndOutAgain() throws Exception {
+  void nbdcopyCopiesAnImageInAndOut() throws Exception {
     NbdTools.need("nbdcopy");
     int seed = 10;
     for (String uri : uris()) {
@@ -181,7 +181,7 @@ class RealClientsTest {
   }
 
   @Test
-  void fioFindsWhatItWrote() throws Exception {
+  void fioReadsBackWhatItWrote() throws Exception {
     NbdTools.need("fio");
     for (String uri : uris()) {
       String said =
@@ -205,7 +205,7 @@ class RealClientsTest {
   }
 
   @Test
-  void nbdkitPassesRequestsOn() throws Exception {
+  void nbdkitForwardsRequests() throws Exception {
     NbdTools.need("nbdkit", "nbdcopy");
     Path in = image(30);
     Path out = directory.resolve("out");

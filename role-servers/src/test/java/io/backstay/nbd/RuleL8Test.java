@@ -36,7 +36,7 @@ class RuleL8Test {
   private NbdListener unix;
   private NbdListener tcp;
 
-  /** The server treats all TCP clients as clients on other machines. */
+  /** The server treats all TCP clients as remote. */
   private void serve(NbdLimits limits, WriteCache writeCache) throws IOException {
     server =
         new NbdServer(
@@ -76,7 +76,7 @@ class RuleL8Test {
   private static final byte[] BYTES = new byte[512];
 
   @Test
-  void aNewConnectionWaitsForWhatAnOlderOneHadSent() throws Exception {
+  void aNewConnectionWaitsForTheRequestsOfAnOlderOne() throws Exception {
     serve(ONE_REQUEST, WriteCache.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
@@ -84,7 +84,7 @@ class RuleL8Test {
       export.shut();
       old.write(0, 1, 0, BYTES);
       export.awaitKept(1);
-      // The server does not read this: it already has one request of this connection.
+      // The server does not read this: it already has one request pending on this connection.
       old.write(0, 2, 512, BYTES);
       goAndRead(young);
       letTheServerComeRound(witness);
@@ -95,9 +95,9 @@ class RuleL8Test {
     assertThat(export.calls()).containsSubsequence("write 0 512", "write 512 512", "read 512 512");
   }
 
-  /** More data than fit into the window of the server's socket, so the rest waits at the sender. */
+  /** More data than fits in the window of the server's socket, so the rest waits at the sender. */
   @Test
-  void itWaitsAlsoForWhatTheKernelHeldBack() throws Exception {
+  void aNewConnectionAlsoWaitsForDataBufferedInTheKernel() throws Exception {
     int count = 64;
     try (Served served = new Served(directory, export, ONE_REQUEST);
         RawClient old = RawClient.using(Served.NAME, served.tcpAddress());
@@ -114,14 +114,14 @@ class RuleL8Test {
   }
 
   /**
-   * Makes so many requests that the server has processed all earlier data and moved its sockets
-   * between the loops.
+   * Sends enough requests for the server to process all earlier data and move its sockets between
+   * event loops.
    */
   private static void letTheServerComeRound(RawClient witness) throws IOException {
     for (int i = 0; i < 100; i++) witness.read(4096, 512);
   }
 
-  /** Sends GO, directly followed by a read. */
+  /** Sends GO, immediately followed by a read. */
   private static void goAndRead(RawClient client) throws IOException {
     ByteBuffer go = NbdSocket.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).flip();
     ByteBuffer both = ByteBuffer.allocate(go.remaining() + NbdProtocol.REQUEST_BYTES);
@@ -130,7 +130,7 @@ class RuleL8Test {
   }
 
   @Test
-  void itWaitsForTheRestOfARequestThatOnlyBegan() throws Exception {
+  void aNewConnectionWaitsForTheRestOfAPartialRequest() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
@@ -147,7 +147,7 @@ class RuleL8Test {
   }
 
   @Test
-  void itDoesNotWaitForWhatArrivesLater() throws Exception {
+  void aNewConnectionDoesNotWaitForLaterRequests() throws Exception {
     serve(ONE_REQUEST, WriteCache.DURABLE);
     try (RawClient witness = near();
         RawClient old = near();
@@ -169,7 +169,7 @@ class RuleL8Test {
   }
 
   @Test
-  void aClientThatStopsInTheMiddleOfARequestGoesOnAfterOthersHaveRead() throws Exception {
+  void aClientThatStallsMidRequestContinuesAfterOthersHaveRead() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient old = near()) {
       beginToWrite(old);
@@ -183,7 +183,7 @@ class RuleL8Test {
   }
 
   @Test
-  void aClientThatStopsInTheMiddleOfAWriteDoesNotWriteOverWhatANewerOneWrote() throws Exception {
+  void aClientThatStallsMidWriteDoesNotOverwriteANewerClientsData() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient old = near()) {
       beginToWrite(old);
@@ -197,7 +197,7 @@ class RuleL8Test {
   }
 
   @Test
-  void whereNobodyMayWriteNobodyWaits() throws Exception {
+  void noConnectionWaitsOnAReadOnlyExport() throws Exception {
     serve(ONE_REQUEST, WriteCache.DURABLE);
     export.readOnly = true;
     try (RawClient old = near()) {
@@ -221,7 +221,7 @@ class RuleL8Test {
   }
 
   @Test
-  void allConnectionsShareOneEventLoopByWhateverListenerTheyCame() throws Exception {
+  void connectionsFromAllListenersShareOneEventLoop() throws Exception {
     Set<Thread> threads = ConcurrentHashMap.newKeySet();
     MemoryExport noting =
         new MemoryExport("noting", 1 << 20) {
@@ -247,7 +247,7 @@ class RuleL8Test {
   }
 
   @Test
-  void elsewhereTheFirstWriteClosesEveryOlderConnection() throws Exception {
+  void theFirstRemoteWriteClosesEveryOlderConnection() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient oldNear = near();
         RawClient oldFar = far();
@@ -263,7 +263,7 @@ class RuleL8Test {
   }
 
   @Test
-  void aConnectionFromElsewhereIsClosedByTheFirstWriteOfANewerOneFromHere() throws Exception {
+  void aRemoteConnectionIsClosedByTheFirstWriteOfANewerLocalOne() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient oldFar = far();
         RawClient young = near()) {
@@ -275,7 +275,7 @@ class RuleL8Test {
   }
 
   @Test
-  void whatWasSentBehindTheFirstWriteOfANewerConnectionIsNotDone() throws Exception {
+  void requestsSentAfterANewerConnectionsFirstWriteAreNotExecuted() throws Exception {
     serve(ONE_REQUEST, WriteCache.VOLATILE);
     try (RawClient old = far();
         RawClient young = far()) {
@@ -293,7 +293,7 @@ class RuleL8Test {
   }
 
   @Test
-  void connectionsOfThisMachineStay() throws Exception {
+  void localConnectionsStayOpen() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient old = near();
         RawClient young = near()) {
@@ -304,7 +304,7 @@ class RuleL8Test {
   }
 
   @Test
-  void severalConnectionsAreOfferedToClientsOfThisMachineOnly() throws Exception {
+  void multipleConnectionsAreOfferedOnlyToLocalClients() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     assertThat(flagsAt(nearAddress()) & NbdProtocol.CAN_MULTI_CONN).isNotZero();
     assertThat(flagsAt(farAddress()) & NbdProtocol.CAN_MULTI_CONN).isZero();
@@ -320,7 +320,7 @@ class RuleL8Test {
 
   /** Rule L1. */
   @Test
-  void aWriteFromElsewhereIsDurableUnlessTheVolumeSaysOtherwise() throws Exception {
+  void aRemoteWriteIsDurableUnlessTheVolumeSaysOtherwise() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.DURABLE);
     try (RawClient far = far()) {
       far.store(0, BYTES);
@@ -333,7 +333,7 @@ class RuleL8Test {
 
   /** Rule L1. */
   @Test
-  void aVolatileWriteCacheAnswersWritesFromElsewhereLikeThoseFromHere() throws Exception {
+  void aVolatileWriteCacheAcknowledgesRemoteWritesLikeLocalOnes() throws Exception {
     serve(NbdLimits.DEFAULT, WriteCache.VOLATILE);
     try (RawClient far = far()) {
       far.store(0, BYTES);

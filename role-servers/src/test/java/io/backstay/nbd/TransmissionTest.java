@@ -53,7 +53,7 @@ class TransmissionTest {
 
   /** Rule L9. */
   @Test
-  void whoIsConnectedMayUseWhatAnExportGrewBy() throws IOException {
+  void aConnectedClientCanUseTheNewSpaceOfAGrownExport() throws IOException {
     export.resize(1 << 20);
     try (RawClient simple = simple();
         RawClient structured = structured()) {
@@ -77,7 +77,7 @@ class TransmissionTest {
   }
 
   @Test
-  void behindAWriteOfAbsurdLengthTheConnectionEnds() throws IOException {
+  void aWriteOfAbsurdLengthClosesTheConnection() throws IOException {
     try (RawClient client = simple()) {
       client.request(NbdProtocol.WRITE, 0, 3, 0, 0xffffffffL);
       assertThat(client.isClosed()).isTrue();
@@ -85,7 +85,7 @@ class TransmissionTest {
   }
 
   @Test
-  void behindAWrongMagicTheConnectionEndsAndOthersStay() throws IOException {
+  void aWrongMagicClosesOnlyThatConnection() throws IOException {
     try (RawClient bad = simple();
         RawClient good = simple()) {
       bad.send(ByteBuffer.allocate(28).putInt(0x12345678).position(28));
@@ -95,7 +95,7 @@ class TransmissionTest {
   }
 
   @Test
-  void forcedUnitAccessIsDurableAndTheFlagsOfZeroesArePassedOn() throws IOException {
+  void forcedUnitAccessIsDurableAndWriteZeroesFlagsAreForwarded() throws IOException {
     try (RawClient client = structured()) {
       client.write(NbdProtocol.FLAG_FUA, 1, 0, pattern(512, 1));
       client.answer(0);
@@ -118,7 +118,7 @@ class TransmissionTest {
   }
 
   @Test
-  void blockStatusMayBeAnsweredLateAndPastOtherAnswers() throws Exception {
+  void blockStatusMayBeAnsweredLateAndOutOfOrder() throws Exception {
     try (RawClient client = structured()) {
       client.store(4096, pattern(4096, 1));
       export.shut();
@@ -143,7 +143,7 @@ class TransmissionTest {
   }
 
   @Test
-  void whatTheVolumeCannotDoIsAnErrorOfThatRequest() throws IOException {
+  void aVolumeErrorFailsOnlyThatRequest() throws IOException {
     export.fail(Errno.EIO);
     for (RawClient client : List.of(simple(), structured())) {
       try (client) {
@@ -176,7 +176,7 @@ class TransmissionTest {
   }
 
   @Test
-  void anExportIsClosedOnlyWhenItAnsweredTheRequestsOfTheGoneToo() throws Exception {
+  void anExportClosesOnlyAfterFinishingTheRequestsOfDisconnectedClients() throws Exception {
     export.shut();
     try (RawClient client = structured()) {
       client.write(0, 1, 0, pattern(512, 1));
@@ -209,7 +209,7 @@ class TransmissionTest {
   }
 
   @Test
-  void whoDisconnectsGetsTheAnswersToWhatItAsked() throws IOException, InterruptedException {
+  void aDisconnectingClientGetsItsPendingAnswers() throws IOException, InterruptedException {
     export.shut();
     try (RawClient client = structured()) {
       client.write(0, 1, 0, pattern(512, 1));
@@ -222,7 +222,7 @@ class TransmissionTest {
   }
 
   @Test
-  void answersForAConnectionThatIsGoneHarmNobody() throws IOException, InterruptedException {
+  void answersForAClosedConnectionAreHarmless() throws IOException, InterruptedException {
     export.shut();
     try (RawClient client = structured()) {
       for (int i = 0; i < 3; i++) client.write(0, i, i * 512L, pattern(512, i));

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class UnixDoorTest {
   @TempDir Path directory;
 
-  /** The path of a Unix socket may have about 100 characters. */
+  /** The path of a Unix socket is limited to about 100 characters. */
   @Test
   void volumesWithLongNamesAreServedInALongDirectoryToo() throws IOException {
     Path deep = directory.resolve("x".repeat(80 - directory.toString().length()));

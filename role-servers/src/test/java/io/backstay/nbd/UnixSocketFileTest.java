@@ -42,7 +42,7 @@ class UnixSocketFileTest {
   }
 
   @Test
-  void onlyTheOwnerMayOpenTheSocketAndItGoesWithTheListener() throws IOException {
+  void onlyTheOwnerMayOpenTheSocketAndItIsRemovedWithTheListener() throws IOException {
     try (NbdListener listener = server.listenUnix(path, Served.NAME)) {
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-------");
@@ -73,19 +73,19 @@ class UnixSocketFileTest {
   }
 
   @Test
-  void theSocketOfALivingServerIsNot() throws IOException {
+  void theSocketOfARunningServerIsNotReplaced() throws IOException {
     try (NbdServer other =
         new NbdServer(Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry())) {
       server.listenUnix(path, Served.NAME);
       assertThatThrownBy(() -> other.listenUnix(path, Served.NAME))
           .isInstanceOf(BindException.class)
-          .hasMessageContaining("another server listens");
+          .hasMessageContaining("another server is already listening");
     }
     canBeUsed();
   }
 
   @Test
-  void aFileThatIsNoSocketStays() throws IOException {
+  void aFileThatIsNotASocketIsLeftAlone() throws IOException {
     Files.writeString(path, "precious");
     assertThatThrownBy(() -> server.listenUnix(path, Served.NAME))
         .isInstanceOf(BindException.class)
@@ -94,15 +94,15 @@ class UnixSocketFileTest {
   }
 
   @Test
-  void aPathThatTheKernelHasNoRoomForIsRefusedWithItsLength() {
+  void aPathTooLongForTheKernelIsRefusedWithItsLength() {
     Path tooLong = directory.resolve("x".repeat(100)).resolve("vol0.sock");
     assertThatThrownBy(() -> server.listenUnix(tooLong, Served.NAME))
         .isInstanceOf(BindException.class)
-        .hasMessageContaining("at most 107");
+        .hasMessageContaining("the limit is 107");
   }
 
   @Test
-  void elsewhereThanOnLoopbackNothingIsServedPlain() {
+  void plaintextIsServedOnlyOnLoopback() {
     assertThatThrownBy(() -> server.listenTcp("0.0.0.0:0", any -> true))
         .isInstanceOf(BindException.class)
         .hasMessageContaining("without certificates");

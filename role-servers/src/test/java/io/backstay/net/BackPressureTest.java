@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The memory of both sides is limited, whatever the other side does. */
+/** Memory use on each side is bounded, whatever the other side does. */
 @Timeout(120)
 @Slow
 class BackPressureTest {
@@ -47,7 +47,7 @@ class BackPressureTest {
   }
 
   @Test
-  void aReceiverThatTakesNothingStopsTheSender() throws Exception {
+  void aReceiverThatReadsNothingBlocksTheSender() throws Exception {
     NettyNetwork archive = group.network("a0", Role.ARCHIVE);
     CertifiedGroup.Pair pair =
         CertifiedGroup.Pair.connect(storage, archive.listen(CertifiedGroup.ANY_PORT));
@@ -57,7 +57,7 @@ class BackPressureTest {
     assertThat(flood.sent()).isLessThan(FRAMES);
     int queued = Math.toIntExact(Limits.DEFAULT.queuedBytes() / FRAME_BYTES);
     for (int i = 0; i < FRAMES; i++) {
-      // The queued ones and the one being received. The reader closes its payload at once.
+      // The queued frames and the one being received. The reader closes its payload immediately.
       assertThat(archive.payloadBuffersTaken()).isLessThanOrEqualTo(queued + 1);
       pair.server().receive().payload().close();
     }
@@ -69,7 +69,7 @@ class BackPressureTest {
 
   @Extra
   @Test
-  void manyConnectionsShareOneBoundAndAllOfThemGoOn() throws Exception {
+  void manyConnectionsShareOneLimitAndAllMakeProgress() throws Exception {
     int connections = 6;
     int budget = 8;
     Limits narrow =
@@ -98,12 +98,12 @@ class BackPressureTest {
   }
 
   /**
-   * Rule G7. A proxy receives the logs of two volumes at a time. The frames of the others wait, and
-   * must leave memory for these two.
+   * Rule G7. A proxy receives the logs of two volumes at a time. Frames of other volumes wait, and
+   * must leave memory for those two.
    */
   @Test
   @Timeout(30)
-  void connectionsThatNobodyReadsDoNotStopTheOneThatIsRead() throws Exception {
+  void unreadConnectionsDoNotBlockAnActiveOne() throws Exception {
     NettyNetwork proxy = group.network("p0", Role.PROXY);
     var listener = proxy.listen(CertifiedGroup.ANY_PORT);
     for (int i = 0; i < 8; i++)
@@ -137,7 +137,7 @@ class BackPressureTest {
     return most;
   }
 
-  /** Sends frames without a pause on its own thread. */
+  /** Sends frames continuously on its own thread. */
   private static final class Flood {
     private final AtomicInteger sent = new AtomicInteger();
     private final AtomicInteger held = new AtomicInteger();

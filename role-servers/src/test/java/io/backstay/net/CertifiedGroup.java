@@ -10,7 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 
-/** A group with a CA of its own, and its members' networks, closed together. */
+/** A group with its own CA, and its members' networks, which are all closed together. */
 public final class CertifiedGroup implements AutoCloseable {
   public static final String ANY_PORT = "127.0.0.1:0";
 
@@ -24,7 +24,7 @@ public final class CertifiedGroup implements AutoCloseable {
   }
 
   /**
-   * @param time of the CA; if it is in the past, its certificates have expired
+   * @param time the CA's clock; if it is in the past, the certificates have expired
    */
   public CertifiedGroup(String name, Path directory, Time time) throws IOException {
     this.name = name;

@@ -37,8 +37,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The protocol under attack (rule K7): invalid data close their own connection, with one line in
- * the log, and harm nothing else.
+ * The protocol under attack (rule K7): invalid data closes only its own connection, logs one line,
+ * and harms nothing else.
  */
 @Timeout(600)
 @Extra
@@ -76,7 +76,7 @@ class FuzzTest {
   }
 
   @Test
-  void afterTheHandshakeOnlyFramesAreTaken() throws Exception {
+  void onlyFramesAreAcceptedAfterTheHandshake() throws Exception {
     try (LoggedWarnings leaks = new LoggedWarnings("io.netty");
         LoggedWarnings log = new LoggedWarnings("io.backstay.net")) {
       int frames = 0;
@@ -89,7 +89,7 @@ class FuzzTest {
   }
 
   @Test
-  void beforeTheHandshakeNothingIsTaken() throws Exception {
+  void nothingIsAcceptedBeforeTheHandshake() throws Exception {
     try (LoggedWarnings leaks = new LoggedWarnings("io.netty");
         LoggedWarnings log = new LoggedWarnings("io.backstay.net")) {
       for (int i = 0; i < CONNECTIONS; i++) {
@@ -154,7 +154,7 @@ class FuzzTest {
     }
   }
 
-  /** Ends the output and reads the rest: a reset could arrive before the sent data. */
+  /** Shuts down the output and drains the input; otherwise a reset could overtake the sent data. */
   private static void leave(Socket socket) {
     try {
       socket.shutdownOutput();
@@ -219,7 +219,7 @@ class FuzzTest {
     }
   }
 
-  /** Sends requests and compares the echo, all the time. */
+  /** Continuously sends requests and checks the echo. */
   private static final class HealthyConnection {
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final CompletableFuture<Long> rounds = new CompletableFuture<>();

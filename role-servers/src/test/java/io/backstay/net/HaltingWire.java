@@ -10,7 +10,7 @@ import java.net.Socket;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * Carries bytes between a client and a server until it is halted. From then on, no data pass, and
+ * Carries bytes between a client and a server until it is halted. From then on, no data passes, and
  * neither side is notified, as with an unplugged cable.
  */
 final class HaltingWire implements AutoCloseable {

@@ -44,7 +44,7 @@ final class LoggedWarnings extends AppenderBase<ILoggingEvent> implements AutoCl
     }
   }
 
-  /** Waits until there are so many lines. */
+  /** Waits until there are this many lines. */
   void awaitCount(int wanted) throws InterruptedException {
     try (var _ = guard.holdInterruptibly()) {
       while (lines.size() < wanted) added.await();

@@ -79,7 +79,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void aSentPayloadIsClosedOnceItLeftOrIsLost() throws Exception {
+  void aSentPayloadIsClosedOnceItIsTransmittedOrLost() throws Exception {
     CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
     CompletableFuture<Void> closed = new CompletableFuture<>();
     ByteBuffer bytes = ByteBuffer.allocateDirect(1 << 20);
@@ -100,7 +100,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void whatArrivedBeforeTheEndIsStillTakenByAReceiverWithoutRoom() throws Exception {
+  void framesThatArrivedBeforeTheCloseStillReachAFullReceiver() throws Exception {
     Limits oneAtATime =
         new Limits(Duration.ofSeconds(5), Duration.ofSeconds(24), 8, 8, 1, 1 << 20, 1);
     NettyNetwork narrow = group.network(group.credentials("a1", Role.ARCHIVE), oneAtATime);
@@ -125,7 +125,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void closingWakesWhoeverWaitsOnEitherSide() throws Exception {
+  void closingWakesWaitersOnBothSides() throws Exception {
     CertifiedGroup.Pair pair = CertifiedGroup.Pair.connect(storage, listener);
     CompletableFuture<Throwable> here = failureOf(pair.client());
     CompletableFuture<Throwable> there = failureOf(pair.server());
@@ -134,7 +134,7 @@ class NettyNetworkTest {
 
     assertThat(here.get())
         .isInstanceOf(ChannelClosedException.class)
-        .hasMessageContaining("this side");
+        .hasMessageContaining("closed locally");
     assertThat(there.get())
         .isInstanceOf(ChannelClosedException.class)
         .hasMessageContaining("s0 at 127.0.0.1")
@@ -142,7 +142,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void anAddressWhereNobodyListensIsNamed() throws Exception {
+  void anAddressWithoutAListenerIsNamed() throws Exception {
     String address = listener.address();
     listener.close();
     assertThatThrownBy(() -> storage.connect(address))
@@ -154,7 +154,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void aPortThatIsTakenIsNamed() {
+  void aPortInUseIsNamed() {
     assertThatThrownBy(() -> storage.listen(listener.address()))
         .hasMessageContaining(listener.address());
   }
@@ -182,7 +182,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void aSilentPeerIsGivenUpAndALivingOneIsNot() throws Exception {
+  void anUnresponsivePeerTimesOutButALiveOneDoesNot() throws Exception {
     Limits impatient =
         new Limits(Duration.ofSeconds(5), Duration.ofMillis(600), 8, 8, 1 << 20, 1 << 20, 1 << 20);
     NettyNetwork quick = group.network(group.credentials("a1", Role.ARCHIVE), impatient);
@@ -203,7 +203,7 @@ class NettyNetworkTest {
   }
 
   @Test
-  void aCutPeerIsNoticedByWhoeverOnlyReceivesAndByWhoeverOnlySends() throws Exception {
+  void aDisconnectedPeerIsDetectedByBothReceiversAndSenders() throws Exception {
     Limits impatient =
         new Limits(Duration.ofSeconds(5), Duration.ofMillis(900), 8, 8, 1 << 20, 1 << 20, 1 << 20);
     NettyNetwork near = group.network(group.credentials("s1", Role.STORAGE), impatient);

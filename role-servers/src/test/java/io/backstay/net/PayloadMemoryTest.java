@@ -21,7 +21,7 @@ class PayloadMemoryTest {
   private final AtomicInteger woken = new AtomicInteger();
 
   @Test
-  void theLastQuarterIsForThoseWhoHoldNothing() {
+  void theLastQuarterIsReservedForCallersThatHoldNothing() {
     List<Lease> held = new ArrayList<>();
     for (int i = 0; i < 6; i++) held.add(take(MIB, Claim.FURTHER).orElseThrow());
 
@@ -53,7 +53,7 @@ class PayloadMemoryTest {
   }
 
   @Test
-  void noTwoBuffersOverlapWhateverIsTakenAndGivenBack() {
+  void buffersNeverOverlapInAnySequenceOfAllocationsAndReleases() {
     long seed = Sample.seed();
     Random random = new Random(seed);
     List<Lease> held = new ArrayList<>();

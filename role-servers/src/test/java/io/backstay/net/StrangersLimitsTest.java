@@ -71,7 +71,7 @@ class StrangersLimitsTest {
   }
 
   @Test
-  void silentConnectionsKeepNoMemberOut() throws Exception {
+  void idleConnectionsDoNotLockMembersOut() throws Exception {
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net")) {
       Network.Listener listener = archive.listen(CertifiedGroup.ANY_PORT);
       for (int i = 0; i < 5 * CONNECTIONS; i++) stranger(listener.address(), "");
@@ -81,12 +81,16 @@ class StrangersLimitsTest {
       pair.client().send(NettyNetworkTest.numbered(1));
       assertThat(pair.server().receive().message()).isEqualTo(new Message.ImageDurable(1));
       assertThat(isClosed(strangers.getFirst())).isTrue();
-      assertThat(log.all()).hasSize(1).first().asString().contains("the oldest connection");
+      assertThat(log.all())
+          .hasSize(1)
+          .first()
+          .asString()
+          .contains("the oldest unidentified connection");
     }
   }
 
   @Test
-  void unfinishedRequestsKeepNobodyFromTheMetrics() throws Exception {
+  void unfinishedRequestsDoNotBlockAccessToTheMetrics() throws Exception {
     PageServer.Page page = new PageServer.Page(200, "text/plain", "up 1\n");
     try (PageServer pages =
         archive.servePages(CertifiedGroup.ANY_PORT, Map.of("/up", () -> page))) {
@@ -109,7 +113,7 @@ class StrangersLimitsTest {
   }
 
   @Test
-  void strangersWriteALimitedNumberOfLinesIntoTheLog() throws Exception {
+  void unauthenticatedPeersCauseALimitedNumberOfLogLines() throws Exception {
     ManualTime time = new ManualTime(Instant.EPOCH, 1);
     try (LoggedWarnings log = new LoggedWarnings("strangers")) {
       LimitedLog limited = new LimitedLog(LoggerFactory.getLogger("strangers"), 2, time);
@@ -117,7 +121,7 @@ class StrangersLimitsTest {
       time.advance(Duration.ofMinutes(1));
       limited.warn("later");
       assertThat(log.all())
-          .containsExactly("line 0", "line 1", "later (3 similar lines were omitted before)");
+          .containsExactly("line 0", "line 1", "later (3 earlier similar lines were omitted)");
     }
   }
 }

@@ -71,10 +71,10 @@ class TlsTest {
       NettyNetwork stranger = twin.network("s0", Role.STORAGE);
       assertThatThrownBy(() -> stranger.connect(listener.address()))
           .hasMessageContaining(listener.address())
-          .hasMessageContaining("certificate is refused");
+          .hasMessageContaining("certificate was rejected");
     }
     assertThat(log.await(line -> line.startsWith("connection from 127.0.0.1:")))
-        .contains("it refuses the connection");
+        .contains("it refused the connection");
   }
 
   @Test
@@ -89,7 +89,7 @@ class TlsTest {
       assertThatThrownBy(() -> gullible.connect(listener.address()).receive())
           .isInstanceOf(IOException.class);
       assertThat(log.await(line -> line.startsWith("connection from")))
-          .contains("it showed no certificate of this group's CA");
+          .contains("it presented no certificate from this group's CA");
     }
   }
 
@@ -100,7 +100,8 @@ class TlsTest {
         group.network(
             new Credentials("work", own.certificate(), own.key(), own.ca()), Limits.DEFAULT);
     assertThatThrownBy(() -> mistaken.connect(listener.address()))
-        .hasMessageContaining("it names backstay://home/archive/a0, this is group work");
+        .hasMessageContaining(
+            "it was issued to backstay://home/archive/a0, but this is group work");
   }
 
   @Test
@@ -118,12 +119,12 @@ class TlsTest {
     assertThatThrownBy(() -> late.connect(listener.address()).receive())
         .isInstanceOf(IOException.class);
     assertThat(log.await(line -> line.startsWith("connection from")))
-        .contains("its certificate is refused")
+        .contains("its certificate was rejected")
         .contains("NotAfter");
   }
 
   @Test
-  void aSigningCertificateIsNoneForTls() throws Exception {
+  void aSigningCertificateIsNotValidForTls() throws Exception {
     CertificateFiles signing = group.ca().issueSigning("ops", Role.OPERATOR, directory);
     NettyNetwork wrongKey =
         group.network(
@@ -135,7 +136,7 @@ class TlsTest {
   }
 
   @Test
-  void theCertificateOfAnNbdClientOpensNothingHere() throws Exception {
+  void anNbdClientCertificateGrantsNoAccessToServers() throws Exception {
     ClientFiles files = new ClientFiles(directory.resolve("db1"));
     group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
     Credentials own = new Credentials("home", files.certificate(), files.key(), files.ca());
@@ -147,7 +148,7 @@ class TlsTest {
   }
 
   @Test
-  void theCertificateOfAnNbdClientServesNobody() throws Exception {
+  void anNbdClientCertificateCannotBeUsedByAServer() throws Exception {
     ClientFiles files = new ClientFiles(directory.resolve("db1"));
     group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
     Credentials own = new Credentials("home", files.certificate(), files.key(), files.ca());
@@ -160,7 +161,7 @@ class TlsTest {
   }
 
   @Test
-  void whoeverHasNoCertificateIsRefused() throws Exception {
+  void aPeerWithoutACertificateIsRefused() throws Exception {
     try (SSLSocket anonymous = withoutCertificate()) {
       anonymous.startHandshake();
       assertThatThrownBy(() -> anonymous.getInputStream().readAllBytes())
@@ -170,7 +171,7 @@ class TlsTest {
   }
 
   @Test
-  void nothingOlderThanTls13IsSpoken() throws Exception {
+  void versionsOlderThanTls13AreRefused() throws Exception {
     try (SSLSocket old = withoutCertificate()) {
       old.setEnabledProtocols(new String[] {"TLSv1.2"});
       assertThatThrownBy(old::startHandshake).isInstanceOf(IOException.class);
@@ -192,7 +193,7 @@ class TlsTest {
   }
 
   @Test
-  void whoeverLeavesBeforeTheHandshakeIsNamedInTheLog() throws Exception {
+  void aPeerThatLeavesBeforeTheHandshakeIsLogged() throws Exception {
     HostPort to = HostPort.parse(listener.address());
     new Socket(to.host(), to.port()).close();
     log.await(line -> line.startsWith("connection from 127.0.0.1:"));

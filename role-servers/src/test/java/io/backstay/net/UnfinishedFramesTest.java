@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Rule U9: a member that begins frames and does not end them harms only itself. */
+/** Rule U9: a member that starts frames and never finishes them harms only itself. */
 @Timeout(60)
 class UnfinishedFramesTest {
   private static final int PAYLOAD_BYTES = 4 << 20;
@@ -57,7 +57,7 @@ class UnfinishedFramesTest {
         .listen(CertifiedGroup.ANY_PORT);
   }
 
-  /** All of a frame but most of its payload. */
+  /** Sends a frame without most of its payload. */
   private Socket begin(String address) throws IOException {
     HostPort to = HostPort.parse(address);
     Socket socket = member.getSocketFactory().createSocket(to.host(), to.port());
@@ -72,7 +72,7 @@ class UnfinishedFramesTest {
   }
 
   @Test
-  void theMemoryOfAllIsNotUsedUpByOne() throws Exception {
+  void onePeerCannotExhaustTheSharedMemory() throws Exception {
     Network.Listener archive = listen(Duration.ofSeconds(24), 4L * PAYLOAD_BYTES);
     for (int i = 0; i < 12; i++) {
       begin(archive.address());
@@ -91,7 +91,7 @@ class UnfinishedFramesTest {
 
   /** Otherwise, a hundred headers that announce the largest head would use up the heap. */
   @Test
-  void aHeadIsStoredOnlyWhenThereIsRoomForIt() throws Exception {
+  void aHeadIsStoredOnlyWhenThereIsSpaceForIt() throws Exception {
     ByteBuf in = Unpooled.wrappedBuffer(FrameCodec.encodePrefix(NettyNetworkTest.numbered(1)));
     int headBytes = in.readableBytes() - FrameCodec.HEADER_BYTES;
     AtomicBoolean room = new AtomicBoolean();
@@ -103,7 +103,7 @@ class UnfinishedFramesTest {
   }
 
   @Test
-  void theConnectionsOfAllAreNotUsedUpByOne() throws Exception {
+  void onePeerCannotExhaustTheConnections() throws Exception {
     Network.Listener archive = listen(Duration.ofSeconds(24), PAYLOAD_BYTES);
     NettyNetwork proxy = group.network("p0", Role.PROXY);
     for (int i = 0; i < CONNECTIONS; i++) CertifiedGroup.Pair.connect(proxy, archive);
@@ -115,7 +115,7 @@ class UnfinishedFramesTest {
   }
 
   @Test
-  void whoHasTheMostConnectionsLosesOne() {
+  void thePeerWithTheMostConnectionsLosesOne() {
     MemberConnections<String> members = new MemberConnections<>(3);
     assertThat(members.add("s0", "s0-1")).isEmpty();
     assertThat(members.add("p0", "p0-1")).isEmpty();
@@ -129,7 +129,7 @@ class UnfinishedFramesTest {
   }
 
   @Test
-  void aFrameHasToBeCompleteInTime() throws Exception {
+  void anIncompleteFrameTimesOut() throws Exception {
     Network.Listener archive = listen(Duration.ofMillis(300), 2L * PAYLOAD_BYTES);
     try (LoggedWarnings log = new LoggedWarnings("io.backstay.net")) {
       Socket slow = begin(archive.address());
@@ -152,7 +152,7 @@ class UnfinishedFramesTest {
   }
 
   @Test
-  void aMemberAlwaysGetsOnePartAndIsToldWhenToAskAgain() {
+  void aMemberAlwaysGetsOnePartAndIsToldWhenToRetry() {
     MemberQuota quota = new MemberQuota(10);
     AtomicInteger woken = new AtomicInteger();
     assertThat(quota.take("p0", 20, woken::incrementAndGet)).isTrue();

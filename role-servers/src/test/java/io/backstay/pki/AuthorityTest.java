@@ -34,8 +34,16 @@ class AuthorityTest {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
   private static final byte[] WORDS = "let it be".getBytes(StandardCharsets.UTF_8);
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          3, "vol0", VolumeKind.PLAIN, 4096, "/dev/vol0", "s0", List.of("a0"), "a0");
+      ProtectionRecord.builder()
+          .version(3)
+          .volume("vol0")
+          .kind(VolumeKind.PLAIN)
+          .sizeBytes(4096)
+          .device("/dev/vol0")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .build();
 
   @TempDir private Path directory;
   private CertificateAuthority ca;
@@ -48,7 +56,7 @@ class AuthorityTest {
   }
 
   @Test
-  void aRecordOfTheCatalogIsTaken() throws Exception {
+  void aRecordSignedByTheCatalogIsAccepted() throws Exception {
     assertThat(authority.verifyRecord(signer(Role.CATALOG).sign(RECORD))).isEqualTo(RECORD);
   }
 
@@ -65,7 +73,7 @@ class AuthorityTest {
   }
 
   @Test
-  void aGrantOfAnOperatorIsTakenUntilItIsOver() throws Exception {
+  void anOperatorsGrantIsAcceptedUntilItExpires() throws Exception {
     Grant grant = grant("home");
     Signed signed = signer(Role.OPERATOR).sign(grant);
 
@@ -76,7 +84,7 @@ class AuthorityTest {
   }
 
   @Test
-  void aCatalogSignsNoGrantAndAnOperatorNoRecord() throws Exception {
+  void aCatalogCannotSignGrantsAndAnOperatorCannotSignRecords() throws Exception {
     Signed grant = signer(Role.CATALOG).sign(grant("home"));
     Signed record = signer(Role.OPERATOR).sign(RECORD);
 
@@ -87,7 +95,7 @@ class AuthorityTest {
   }
 
   @Test
-  void anyChangedBitOfContentOrSignatureIsSeen() throws Exception {
+  void anyChangedBitOfContentOrSignatureIsDetected() throws Exception {
     Signed good = signer(Role.CATALOG).sign(WORDS);
     assertThat(authority.verify(good, Role.CATALOG)).isEqualTo(WORDS);
 
@@ -103,7 +111,7 @@ class AuthorityTest {
   }
 
   @Test
-  void noChangedByteOfWhatTheCaSignedIsTaken() throws Exception {
+  void anyChangedByteInWhatTheCaSignedIsRefused() throws Exception {
     Signer signer = signer(Role.CATALOG);
     Signed good = signer.sign(WORDS);
     int begin = 4; // after the tag and length of the outer sequence
@@ -135,20 +143,20 @@ class AuthorityTest {
     Signed foreign = signer(twin, Role.CATALOG).sign(RECORD);
 
     assertThat(refusal(() -> authority.verifyRecord(foreign)).message())
-        .contains("not one of this group's CA");
+        .contains("not valid under this group's CA");
   }
 
   @Test
-  void theKeyOfTlsSignsNothing() throws Exception {
+  void aTlsKeyCannotSignAnything() throws Exception {
     CertificateFiles tls = ca.issue("c0", Role.CATALOG, directory);
     Signed signed = Signer.load(tls.key(), tls.certificate()).sign(RECORD);
 
     assertThat(refusal(() -> authority.verifyRecord(signed)).message())
-        .contains("not one for signing");
+        .contains("not a signing certificate");
   }
 
   @Test
-  void whatIsNoCertificateIsRefused() {
+  void anInvalidCertificateIsRefused() {
     Signed nonsense = new Signed(Bytes.of(WORDS), Bytes.of(WORDS), Bytes.of(WORDS));
     assertThat(refusal(() -> authority.verify(nonsense, Role.CATALOG)).code())
         .isEqualTo(RefusalCode.NOT_AUTHORISED);

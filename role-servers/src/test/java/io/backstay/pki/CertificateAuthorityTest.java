@@ -68,7 +68,7 @@ class CertificateAuthorityTest {
   }
 
   @Test
-  void aCaIsOpenedAgainAndNeverReplaced() throws IOException {
+  void aCaIsReopenedAndNeverReplaced() throws IOException {
     X509Certificate first = ca(NOON).certificate();
 
     assertThat(CertificateAuthority.openOrCreate(directory, "home", Time.system()).certificate())
@@ -87,7 +87,7 @@ class CertificateAuthorityTest {
   }
 
   @Test
-  void aCertificateIsRenewedWhenHalfOfItsLifeIsOverAndKeepsItsKeyAndNames() throws Exception {
+  void aCertificateIsRenewedAtHalfItsLifetimeAndKeepsItsKeyAndNames() throws Exception {
     CertificateFiles files = ca(NOON).issue("a0", Role.ARCHIVE, directory, "backup.example");
     X509Certificate old = CertificateAuthority.read(files.certificate());
 
@@ -146,7 +146,7 @@ class CertificateAuthorityTest {
   }
 
   @Test
-  void theCertificateOfAnNbdClientNamesItsVolumesAndIsNoServers() throws Exception {
+  void anNbdClientCertificateNamesItsVolumesAndIsNotAServerCertificate() throws Exception {
     ClientFiles files = new ClientFiles(directory.resolve("db1"));
     X509Certificate issued =
         ca(NOON).issueClient("db1", Map.of("vol1", 3L, "vol0", 1L), Period.ofDays(30), files);
@@ -170,7 +170,7 @@ class CertificateAuthorityTest {
   }
 
   @Test
-  void onlyAnNbdClientNamesVolumesAndAlwaysDoes() {
+  void onlyNbdClientCertificatesNameVolumesAndTheyMust() {
     for (Role role : Role.values()) {
       Peer peer = new Peer("home", "x0", role);
       Map<String, Long> wrong = role == Role.CLIENT ? Map.of() : Map.of("vol0", 1L);
@@ -178,11 +178,11 @@ class CertificateAuthorityTest {
     }
     Peer client = new Peer("home", "db1", Role.CLIENT);
     assertThatThrownBy(() -> new Subject(client, Map.of("../vol0", 1L)))
-        .hasMessageContaining("is not a volume name");
+        .hasMessageContaining("is not a valid volume name");
   }
 
   @Test
-  void onlyWhatWasMadeForTheSameClientIsReplaced(@TempDir Path elsewhere) throws Exception {
+  void onlyFilesIssuedForTheSameClientAreReplaced(@TempDir Path elsewhere) throws Exception {
     CertificateAuthority ca = ca(NOON);
     ClientFiles files = new ClientFiles(directory.resolve("db1"));
     Map<String, Long> volumes = Map.of("vol0", 1L);
@@ -196,7 +196,7 @@ class CertificateAuthorityTest {
         CertificateAuthority.create(elsewhere, "home", new FixedTime(NOON));
     assertThatThrownBy(() -> other.issueClient("db1", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
-        .hasMessageContaining("another authority");
+        .hasMessageContaining("a different CA");
     Files.delete(files.certificate());
     assertThatThrownBy(() -> ca.issueClient("db1", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
@@ -218,7 +218,7 @@ class CertificateAuthorityTest {
     return CertificateAuthority.open(directory, "home", new FixedTime(now));
   }
 
-  /** Rule N11: the user of a proxy can put files there before a host gets its next server. */
+  /** Rule N11: a proxy's user could plant files there before the host's next server is added. */
   @Test
   void aRequestThatAnotherUserMadeIsNeverSent() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");

@@ -4,7 +4,7 @@ import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import java.time.Instant;
 
-/** A wall clock that stands still. All other functions are those of the machine. */
+/** A stopped wall clock. Everything else uses the system's time. */
 public final class FixedTime extends OtherTime {
   private final Instant now;
 

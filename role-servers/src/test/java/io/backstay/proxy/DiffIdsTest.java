@@ -8,13 +8,13 @@ import org.junit.jupiter.api.Test;
 
 class DiffIdsTest {
   @Test
-  void itBehavesLikeASortedSet() {
+  void diffIdsBehaveLikeASortedSet() {
     Random random = new Random(1);
     DiffIds ids = new DiffIds();
     DiffIds even = new DiffIds();
     TreeSet<DiffId> model = new TreeSet<>();
     for (int i = 0; i < 2000; i++) {
-      // Around the borders of pages.
+      // Around page boundaries.
       DiffId id =
           new DiffId(random.nextInt(3), 4094 + 4096L * random.nextInt(3) + random.nextInt(4));
       if (id.gid() % 2 == 0) even.add(id);

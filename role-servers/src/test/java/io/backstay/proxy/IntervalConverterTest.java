@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.diff.DiffInput;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Session;
 import io.backstay.model.Shipping;
@@ -15,6 +14,7 @@ import io.backstay.proxy.IntervalConverter.Converted;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.Slow;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -54,7 +54,7 @@ class IntervalConverterTest {
   }
 
   @Test
-  void aWdiffThatWasMergedOfRunsIsTheSameAsOneThatWasNot() throws Exception {
+  void aWdiffMergedFromRunsEqualsOneWrittenDirectly() throws Exception {
     for (int i = 0; i < 30; i++) {
       writes(5);
       discards(10, 64, 1 + random.nextInt(40));
@@ -62,7 +62,10 @@ class IntervalConverterTest {
     assertThat(converted(2, 50)).isEqualTo(converted(2, IntervalConverter.STRETCHES_MAX));
   }
 
-  /** The wdiff is larger than the log and all memory for a conversion: 70 MiB of records. */
+  /**
+   * The wdiff has 70 MiB of records, more than the log and more than all the memory for a
+   * conversion.
+   */
   @Test
   void discardsOfAnyNumberAndSizeAreConverted() throws Exception {
     int packs = 600;
@@ -84,7 +87,7 @@ class IntervalConverterTest {
   }
 
   @Test
-  void nothingButTheWdiffAndItsSidecarStays() throws Exception {
+  void onlyTheWdiffAndItsSidecarRemain() throws Exception {
     for (int i = 0; i < 10; i++) discards(20, 64, 3);
     Spool spool = spool();
     try (Converted made = convert(spool, 2, 50)) {
@@ -131,7 +134,7 @@ class IntervalConverterTest {
   }
 
   private static Cut cut(long lsid, long gid) {
-    return new Cut(
+    return Brief.cut(
         1,
         lsid,
         gid,
@@ -142,17 +145,18 @@ class IntervalConverterTest {
   }
 
   private static ProtectionRecord record() {
-    return new ProtectionRecord(
-        1,
-        "vol0",
-        VolumeKind.LOGGED,
-        1L << 50,
-        "/data",
-        "s0",
-        List.of("a0"),
-        "a0",
-        Optional.of(new LogPlan("/log", 32 << 20, 1 << 20)),
-        Optional.of(Shipping.by(List.of("p0"))));
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(VolumeKind.LOGGED)
+        .sizeBytes(1L << 50)
+        .device("/data")
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .log(Optional.of(Brief.logPlan("/log", 32 << 20, 1 << 20)))
+        .shipping(Optional.of(Shipping.by(List.of("p0"))))
+        .build();
   }
 
   /** Adds a pack of discards with this distance and length. */
@@ -170,7 +174,7 @@ class IntervalConverterTest {
     for (int i = 0; i < count; i++) {
       byte[] content = new byte[4096 * (1 + random.nextInt(4))];
       random.nextBytes(content);
-      // Half of the data can be compressed.
+      // Half of the data is compressible.
       java.util.Arrays.fill(content, 0, content.length / 2, (byte) i);
       int checksum = WalbChecksum.of(ByteBuffer.wrap(content), SALT);
       pack.addWrite(8L * random.nextInt(16384), content.length / 512, checksum);

@@ -14,6 +14,7 @@ import io.backstay.proxy.IntervalConverter.Converted;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wdiff.DiffSidecar;
@@ -40,7 +41,8 @@ class SpoolTest {
   private final MemoryDisk disk = new MemoryDisk();
 
   /**
-   * Rule X2, invariant 6: once, the deletion of the sidecar was durable, but not that of the wdiff.
+   * Rule X2, invariant 6. Regression test: the deletion of the sidecar was durable, but the
+   * deletion of the wdiff was not.
    */
   @Test
   void aLossOfPowerLeavesNoWdiffWithoutItsSidecar() throws IOException {
@@ -59,7 +61,7 @@ class SpoolTest {
    * Rule X1: a storage that did not get the answer may send the same log again during the deletion.
    */
   @Test
-  void whatComesAgainWhileItGoesIsWhole() throws Exception {
+  void aDiffThatArrivesAgainDuringItsDeletionIsIntact() throws Exception {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
     List<Thread> again = new ArrayList<>();
@@ -67,7 +69,7 @@ class SpoolTest {
       if (!operation.startsWith("delete") || !operation.endsWith(".wdiff")) return;
       disk.beforeEachOperation(_ -> {});
       again.add(Thread.ofVirtual().start(() -> addAgain(spool, 6)));
-      // The diff was added, or its thread waits.
+      // Until the diff has been added or its thread is blocked.
       while (again.getFirst().isAlive() && again.getFirst().getState() != Thread.State.WAITING)
         Thread.onSpinWait();
     });
@@ -78,9 +80,9 @@ class SpoolTest {
     spool.files().open(next(spool, "a0")).close();
   }
 
-  /** Rule X2: once, after a disk error, the diff stayed but was never offered again. */
+  /** Rule X2. Regression test: after a disk error, the diff was kept but never offered again. */
   @Test
-  void whatCannotBePutAsideNowIsOfferedAgain() throws IOException {
+  void aDiffThatCannotBeQuarantinedIsOfferedAgain() throws IOException {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
     SpooledDiff refused = next(spool, "a0");
@@ -89,12 +91,12 @@ class SpoolTest {
         .isInstanceOf(IOException.class);
     assertThat(next(spool, "a0")).isEqualTo(refused);
     spool.refused(refused, "a0", ARCHIVES);
-    assertThat(spool.files().putAside()).isEqualTo(1);
+    assertThat(spool.files().setAsideCount()).isEqualTo(1);
   }
 
-  /** People delete it. Once, status showed it for ever. */
+  /** Administrators delete the file manually. Regression test: status kept showing it forever. */
   @Test
-  void whatIsPutAsideStaysUntilSomebodyDeletesIt() throws IOException {
+  void aQuarantinedDiffIsKeptUntilItIsDeletedManually() throws IOException {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
     SpooledDiff refused = next(spool, "a0");
@@ -102,15 +104,15 @@ class SpoolTest {
     String name = "aside-" + refused.diff().fileName();
     assertThat(directory().list()).containsExactly(name);
     spool = Spool.open("vol0", directory(), Time.system());
-    assertThat(spool.files().putAside()).isEqualTo(1);
+    assertThat(spool.files().setAsideCount()).isEqualTo(1);
     assertThat(spool.next("a0")).isEmpty();
     directory().delete(name);
-    assertThat(spool.files().putAside()).isZero();
+    assertThat(spool.files().setAsideCount()).isZero();
   }
 
-  /** Once, the whole spool could not be opened, so no diffs of the volume were sent any more. */
+  /** Regression test: the whole spool failed to open, so none of the volume's diffs were sent. */
   @Test
-  void aFileThatTheDiskNeverGivesDoesNotKeepTheOthers() throws IOException {
+  void aPermanentlyUnreadableFileDoesNotBlockTheOthers() throws IOException {
     Spool spool = Spool.open("vol0", directory(), Time.system());
     add(spool, 6);
     add(spool, 8);
@@ -130,7 +132,7 @@ class SpoolTest {
     assertThat(open().count()).isEqualTo(1);
   }
 
-  /** Otherwise the storage would be told that the proxy has it, and would release its log. */
+  /** Otherwise the storage would be told that the proxy has the diff, and would release its log. */
   @Test
   void aDiffThatWasDamagedDuringARestartDoesNotCountAsStored() throws IOException {
     Spool spool = open();
@@ -163,7 +165,7 @@ class SpoolTest {
 
   /** Rule G1: the archive may have been rolled back since the bookmark was written. */
   @Test
-  void noDiffIsDeletedOnTheWordOfABookmark() throws IOException {
+  void noDiffIsDeletedBasedOnABookmarkAlone() throws IOException {
     backlogForA1();
     Spool spool = open();
     assertThat(deliverAll(spool, "a1")).isEqualTo(BACKLOG);
@@ -258,7 +260,7 @@ class SpoolTest {
   }
 
   private static Cut cut(long gid) {
-    return new Cut(
+    return Brief.cut(
         1,
         10 * gid,
         gid,

@@ -40,7 +40,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void everyByteComesBackAndZeroesAreNeitherSentNorStored() throws Exception {
+  void everyByteIsRestoredAndZeroesAreNeitherSentNorStored() throws Exception {
     WorkResult.BackedUp result = group.backUp("r1/backup", 2);
 
     assertThat(result.gid()).isZero();
@@ -52,7 +52,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aRestoreWritesWhatHoldsDataAndNothingElseRuleX8() throws Exception {
+  void aRestoreWritesOnlyRangesWithDataRuleX8() throws Exception {
     group.backUp("r1/backup", 2);
     AtomicLong written = new AtomicLong();
     group.archive.disk.beforeEachOperation(operation -> {
@@ -67,7 +67,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aRestoreOntoAnotherNodeIsWrittenByItsStorage() throws Exception {
+  void aRestoreToAnotherHostIsWrittenByItsStorage() throws Exception {
     group.backUp("r1/backup", 2);
     Work.Receiver receiver = new Work.Receiver("s0", group.storage.address);
 
@@ -82,7 +82,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aRestoreToADiskThatIsTooSmallEndsRatherThanWaits() throws Exception {
+  void aRestoreToADiskThatIsTooSmallFailsInsteadOfWaiting() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.disk.fileSystem(SIZE - 1);
     // As if the target were on another disk.
@@ -95,7 +95,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void anOperationThatWasCancelledBeforeItsStartCameNeverBeginsRuleK3() throws Exception {
+  void anOperationCancelledBeforeItsStartArrivesNeverRunsRuleK3() throws Exception {
     assertThatThrownBy(() -> group.storage.cancel("r1/backup"))
         .isInstanceOfSatisfying(
             RefusedException.class,
@@ -121,7 +121,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void theSameOperationAttachesAndAnswersAfterARestartOtherWorkIsRefusedRuleK3() throws Exception {
+  void theSameOperationAttachesEvenAfterARestartAndOtherWorkIsRefusedRuleK3() throws Exception {
     WorkResult.BackedUp result = group.backUp("r1/backup", 2);
     group.storage.dieAndStart();
 
@@ -135,10 +135,10 @@ class BackupAndRestoreTest {
   }
 
   /**
-   * The cause may have been removed meanwhile. Another attempt of the same run gets the old answer.
+   * The cause may have been fixed since. Only another attempt of the same run gets the old answer.
    */
   @Test
-  void aRefusalIsNoAnswerToARunThatWasReset() throws Exception {
+  void anEarlierRefusalIsNotRepeatedToAResetRun() throws Exception {
     group.backUp("r1/backup", 2);
     RequestingRun run = new RequestingRun("restore/vol0", "r2");
     Work restore = TwinGroup.restore(0, "/restore/a");
@@ -178,7 +178,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void withoutEvidenceThePointIsMarkedUnprovenRuleL10() throws Exception {
+  void aPointWithoutEvidenceIsMarkedUnprovenRuleL10() throws Exception {
     group.storage.disk.canStamp(false);
     assertThat(group.backUp("r1/backup", 2).proof()).isEqualTo(Point.Proof.UNPROVEN);
     group.storage.disk.canFreeze(true);
@@ -193,7 +193,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aRottenBitIsNeverRestoredAndVerifyNamesItRuleX9() throws Exception {
+  void aFlippedBitIsNeverRestoredAndVerifyNamesItRuleX9() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.disk.rot("/state/volumes/vol0/image-000000.raw", firstData(), 3);
 
@@ -222,7 +222,7 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aWholePointVerifiesAgainstTheSourcesHashesRuleL10() throws Exception {
+  void anIntactPointVerifiesAgainstTheSourcesHashesRuleL10() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.start("r2/verify", 0, new Work.Verify(0, 0));
     assertThat(group.archive.await("r2/verify").result().orElseThrow())

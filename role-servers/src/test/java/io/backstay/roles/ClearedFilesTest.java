@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** If the data of a cleared volume were deleted, too, they stay for 7 days (rule U13). */
+/** If a cleared volume's data was deleted too, it is kept for 7 days (rule U13). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ClearedFilesTest {
   private static final String OLD = "deleted-2001-02-03-1.img";
@@ -47,7 +47,7 @@ class ClearedFilesTest {
   }
 
   @Test
-  void theyGoAfterSevenDaysAndNoJumpOfTheClockShortensThat() throws Exception {
+  void clearedFilesArePurgedAfterSevenDaysDespiteClockJumps() throws Exception {
     time.jump(Duration.ofDays(30));
     group.storage.dieAndStart();
     time.pass(Duration.ofDays(6));
@@ -59,7 +59,7 @@ class ClearedFilesTest {
   }
 
   @Test
-  void aFullDiskTakesThemEarlier() throws Exception {
+  void aFullDiskPurgesClearedFilesEarlier() throws Exception {
     Directory others = group.storage.disk.directory("/others");
     try (AppendFile file = others.append("file")) {
       file.allocate(others.usableBytes() - TwinGroup.MIB);

@@ -3,7 +3,6 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.LogPlan;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.ProtectionRecord;
@@ -15,6 +14,7 @@ import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.twin.Brief;
 import io.backstay.twin.Extra;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Slow;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The data of a logged volume after the end of its protection (rule K11). */
+/** What happens to a logged volume's data when its protection ends (rule K11). */
 @Timeout(60)
 @Slow
 class ClearingTest {
@@ -77,7 +77,7 @@ class ClearingTest {
   }
 
   @Test
-  void whatClientsWroteStaysByteForByte() throws Exception {
+  void clientDataIsKeptByteForByte() throws Exception {
     String kept = data(cleared(false)).orElseThrow();
     assertThat(TwinGroup.read(group.storage.disk, kept)).isEqualTo(source.model);
     assertThat(group.storage.disk.directory("/state/volumes/vol0").list())
@@ -87,21 +87,22 @@ class ClearingTest {
   }
 
   @Test
-  void aDeviceOfTheUsersOwnHasEverythingAndKeepsItsName() throws Exception {
+  void aUserProvidedDeviceKeepsAllItsDataAndItsName() throws Exception {
     group.storage.disk.addBlockDevice("/dev/own", BYTES);
     Reply.OwnPlace own = group.ownPlace();
     cleared(true);
     ProtectionRecord record =
-        new ProtectionRecord(
-            9,
-            "vol0",
-            VolumeKind.LOGGED,
-            BYTES,
-            "/dev/own",
-            "s0",
-            List.of("a0"),
-            "a0",
-            Optional.of(new LogPlan(own.log(), 32 * TwinGroup.MIB, TwinGroup.MIB)));
+        ProtectionRecord.builder()
+            .version(9)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(BYTES)
+            .device("/dev/own")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(Optional.of(Brief.logPlan(own.log(), 32 * TwinGroup.MIB, TwinGroup.MIB)))
+            .build();
     group.storage.start("r3/add", 4, TwinGroup.add(record));
     assertThat(group.storage.await("r3/add").state()).isEqualTo(State.DONE);
     source.fill();
@@ -111,7 +112,7 @@ class ClearingTest {
   }
 
   @Test
-  void dataAreDeletedOnlyByAGrantThatSaysSo() throws Exception {
+  void dataIsDeletedOnlyIfTheGrantSaysSo() throws Exception {
     Optional<Signed> keeps =
         Optional.of(TwinGroup.grant("clear-volume", Work.ClearVolume.target(false), "n"));
     assertThat(refusal(new Work.ClearVolume(keeps, true))).isEqualTo(RefusalCode.NOT_AUTHORISED);
@@ -132,7 +133,7 @@ class ClearingTest {
 
   /** Even if a workflow engine with an old database sends the command. */
   @Test
-  void withoutTheCatalogsWordNothingIsDestroyed() throws Exception {
+  void nothingIsDestroyedWithoutTheCatalogsConsent() throws Exception {
     group.whenDestroying(
         _ -> new Reply.Refused(Refusal.of(RefusalCode.SUPERSEDED, "the run was cancelled")));
     OperationReport report = cleared(true);
@@ -144,7 +145,7 @@ class ClearingTest {
   }
 
   @Test
-  void anotherVolumeOfThatNameDoesNotTouchWhatWasKept() throws Exception {
+  void aNewVolumeWithTheSameNameDoesNotTouchTheRetainedData() throws Exception {
     String kept = data(cleared(false)).orElseThrow();
     byte[] before = source.model;
     for (int i = 0; i < 2; i++) {
@@ -161,9 +162,9 @@ class ClearingTest {
     assertThat(TwinGroup.read(group.storage.disk, kept)).isEqualTo(before);
   }
 
-  /** Rule U13: also if the operator, or a thief of the key, deleted the data, too. */
+  /** Rule U13: even if the operator, or an attacker with the key, also deleted the data. */
   @Test
-  void aVolumeThatIsBroughtBackServesItsDataAgain() throws Exception {
+  void aRecoveredVolumeServesItsDataAgain() throws Exception {
     cleared(false);
     LoggedSource again = new LoggedSource(group, BYTES);
     ProtectionRecord record = again.record(4, BYTES, Shipping.by(List.of("p0"))).bornAs(4);
@@ -184,18 +185,18 @@ class ClearingTest {
   /** The process is killed before the first operation on its disk, before the second, and so on. */
   @Extra
   @Test
-  void whereverTheStorageDiesTheDataStay() throws Exception {
+  void theDataSurvivesAStorageCrashAtAnyStep() throws Exception {
     int at = 0;
     boolean died = true;
     while (died) {
       TwinGroup one = new TwinGroup();
       try {
-        LoggedSource its = served(one);
+        LoggedSource source = served(one);
         died = clearAndDie(one, ++at);
         String kept = data(one.storage.await(CLEAR)).orElseThrow();
         assertThat(TwinGroup.read(one.storage.disk, kept))
             .as("died at %d", at)
-            .isEqualTo(its.model);
+            .isEqualTo(source.model);
       } finally {
         one.die();
       }
@@ -203,7 +204,7 @@ class ClearingTest {
     assertThat(at).isGreaterThan(20);
   }
 
-  /** Starts the operation again after a crash, as the worker does. */
+  /** Restarts the operation after a crash, as the worker does. */
   private static boolean clearAndDie(TwinGroup group, int at) throws Exception {
     AtomicInteger operations = new AtomicInteger();
     AtomicBoolean died = new AtomicBoolean();

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The clock of an archive's machine is changed (rule X10). */
+/** The clock of an archive's host is changed (rule X10). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ClockJumpTest {
   private static final String RUN = "export-of-somebody";
@@ -63,7 +63,7 @@ class ClockJumpTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 4000, -4000})
-  void whatIsInUseStays(int days) throws Exception {
+  void dataInUseIsKept(int days) throws Exception {
     time.jump(Duration.ofDays(days));
     assertHeld();
     group.archive.dieAndStart();
@@ -72,9 +72,9 @@ class ClockJumpTest {
     assertThat(delete().state()).isEqualTo(State.DONE);
   }
 
-  /** Rule T1: once, a lock ended a quarter of an hour after the restart. */
+  /** Rule T1. Regression test: a lock expired 15 minutes after the restart. */
   @Test
-  void noHoldEndsBecauseTheClockJumpedAndTheServerWasRestarted() throws Exception {
+  void noHoldExpiresBecauseOfAClockJumpAndARestart() throws Exception {
     time.jump(Duration.ofDays(4000));
     group.archive.dieAndStart();
     time.pass(Duration.ofHours(1));
@@ -85,7 +85,7 @@ class ClockJumpTest {
 
   /** The run has ended without releasing its hold. */
   @Test
-  void aHoldEndsThoughTheClockWasSetBack() throws Exception {
+  void aHoldExpiresEvenIfTheClockWasSetBack() throws Exception {
     time.jump(Duration.ofDays(-4000));
     time.pass(Duration.ofHours(25));
     assertThat(delete().state()).isEqualTo(State.DONE);

@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.log.WaitingClient;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.storage.log.WaitingClient;
 import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
@@ -56,7 +56,7 @@ class ContinuousBackupTest {
   }
 
   @Test
-  void aFullBackupOfAVolumeInUseBecomesCleanByItsLog() throws Exception {
+  void aFullBackupOfAVolumeInUseIsMadeCleanByItsLog() throws Exception {
     source.write(40);
     group.storage.start("run/full", 2, group.backup());
     for (int i = 0; i < 200; i++) source.write(1);
@@ -70,7 +70,7 @@ class ContinuousBackupTest {
 
   /** Rules X1 and X2. */
   @Test
-  void writesGoOnAndArriveWhateverServerDiesInBetween() throws Exception {
+  void writesContinueAndArriveWhicheverServerCrashes() throws Exception {
     source.backUp("run/full");
     for (TwinGroup.Server server : List.of(group.proxy, group.archive, group.storage)) {
       source.write(30);
@@ -84,7 +84,7 @@ class ContinuousBackupTest {
 
   /**
    * Rule X1: while a proxy makes a diff durable, it receives and converts the next intervals, and
-   * their memory is free.
+   * frees their memory.
    */
   @Test
   void intervalsAreReceivedAndConvertedWhileOneBecomesDurable() throws Exception {
@@ -116,7 +116,7 @@ class ContinuousBackupTest {
   /** Rule X5. */
   @Extra
   @Test
-  void aLogThatIsGivenUpDuringABackupMakesItBeginAgainAndKeepWhatIsStillRight() throws Exception {
+  void discardingTheLogRestartsABackupWhichKeepsItsValidData() throws Exception {
     source.fill();
     group.proxy.die();
     group.storage.start("run/full", 2, new Work.FullBackup("a0", group.archive.address, 2 * MIB));
@@ -144,7 +144,7 @@ class ContinuousBackupTest {
 
   /** Rule M2. */
   @Test
-  void aSecondFullBackupStaysInTheSessionAndTheOldPointsStay() throws Exception {
+  void aSecondFullBackupStaysInTheSessionAndKeepsTheOldPoints() throws Exception {
     source.write(20);
     source.backUp("run/full1");
     source.write(20);
@@ -160,7 +160,7 @@ class ContinuousBackupTest {
 
   /** Rules X8 and X10: an apply may change the image below the point, but may not go beyond it. */
   @Test
-  void anExportedSnapshotIsReadAtOnceAndHeldAgainstAnApplyBeyondIt() throws Exception {
+  void anExportedSnapshotIsReadableImmediatelyAndBlocksAnApplyBeyondIt() throws Exception {
     source.write(40);
     source.backUp("run/full");
     for (int i = 0; i < 4; i++) {
@@ -197,7 +197,7 @@ class ContinuousBackupTest {
   }
 
   @Test
-  void aSnapshotOfAVolumeThatNobodyFollowsIsRefused() throws Exception {
+  void aSnapshotOfAVolumeThatNoArchiveFollowsIsRefused() throws Exception {
     group.storage.start("run/snapshot", 0, new Work.Snapshot(Optional.empty()));
     assertThat(TwinGroup.refusal(group.storage.await("run/snapshot")))
         .isEqualTo(RefusalCode.NOT_PROTECTED);
@@ -205,7 +205,7 @@ class ContinuousBackupTest {
 
   /** Rule L9: the log continues in the same conversation, with a record of the old size. */
   @Test
-  void aVolumeThatGrowsWhileItsLogIsFollowedIsRestoredInTheSizeOfEachSnapshot() throws Exception {
+  void aVolumeThatGrowsDuringContinuousBackupIsRestoredAtEachSnapshotsSize() throws Exception {
     source.write(20);
     source.backUp("run/full");
     source.snapshot("run/small");
@@ -220,7 +220,7 @@ class ContinuousBackupTest {
 
   /** Rule L9: a restore has the current size of the volume, even without later writes. */
   @Test
-  void aVolumeThatGrewIsRestoredInItsNewSizeBeforeAnybodyWrites() throws Exception {
+  void aGrownVolumeIsRestoredAtItsNewSizeEvenBeforeAnyWrite() throws Exception {
     source.write(20);
     long before = source.backUp("run/full");
     source.resize(2 * BYTES, 2, BY_P0);
@@ -231,7 +231,7 @@ class ContinuousBackupTest {
     source.assertRestored(gid);
   }
 
-  /** Rule X9: files that are not in any metadata are not deleted. */
+  /** Rule X9: files that no metadata refers to are not deleted. */
   @Test
   void anArchiveThatLostItsMetadataFindsItsPointsWhenTheVolumeIsAddedAgain() throws Exception {
     source.write(20);
@@ -254,9 +254,9 @@ class ContinuousBackupTest {
     for (long gid : source.history.keySet()) source.assertRestored(gid);
   }
 
-  /** Rule X3: its disk could not read the sidecar at the start. */
+  /** Rule X3: the sidecar was unreadable when the archive started. */
   @Test
-  void anArchiveReadsASidecarAgainThatItsDiskDidNotRead() throws Exception {
+  void anArchiveRereadsASidecarAfterAReadError() throws Exception {
     source.write(20);
     source.backUp("run/full");
     source.snapshot("run/one");

@@ -24,7 +24,7 @@ class CrashLoopTest {
   private static final RequestingRun RUN = new RequestingRun("restore/vol0", "run1");
   private static final String TARGET = "/restore/deadly";
 
-  /** A delay never ends by itself. */
+  /** A delay never expires on its own. */
   private final JumpingTime time = new JumpingTime(FasterTime.patient(1, Duration.ofSeconds(10)));
 
   @RegisterExtension final TwinGroup group = new TwinGroup(time);
@@ -34,7 +34,7 @@ class CrashLoopTest {
   private byte[] content;
   private long gid;
 
-  /** From now on, the archive gets no further than such an operation of its disk. */
+  /** From now on, the archive hangs at any matching disk operation. */
   private void stopAt(Predicate<String> deadly) {
     archive.disk.beforeEachOperation(operation -> {
       if (!deadly.test(operation)) return;
@@ -70,7 +70,7 @@ class CrashLoopTest {
   }
 
   @Test
-  void afterThreeDeathsTheOperationSaysWhyItWaitsAndOthersAreServed() throws Exception {
+  void theOperationSaysWhyItWaitsAfterThreeCrashesAndOthersAreServed() throws Exception {
     dieThreeTimes();
 
     assertThat(archive.awaitWaiting("deadly"))
@@ -97,7 +97,7 @@ class CrashLoopTest {
   }
 
   @Test
-  void aCleanRestartResumesTheOperationAtOnce() throws Exception {
+  void aCleanRestartResumesTheOperationImmediately() throws Exception {
     dieThreeTimes();
     stopAt(_ -> false);
     archive.service.stop();
@@ -122,7 +122,7 @@ class CrashLoopTest {
     startDeadlyRestore();
     dieThere();
     stopAt(_ -> false);
-    group.isCatalogAway = true;
+    group.isCatalogUnreachable = true;
     archive.start();
 
     assertThat(archive.await("deadly").state()).isEqualTo(State.DONE);

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * After an interruption, a hash backup continues where its data are durable at the archive (rule
+ * An interrupted hash backup resumes from the last position that is durable at the archive (rule
  * H5).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -40,10 +40,10 @@ class CutHashBackupTest {
   private final LoggedSource source = new LoggedSource(group, BYTES);
   private final Random random = new Random(5);
 
-  /** Opened after the interruption. The second half of the volume is not read before. */
+  /** Released after the interruption. The second half of the volume is not read until then. */
   private final CountDownLatch over = new CountDownLatch(1);
 
-  /** The begin of each attempt, as the archive decided. */
+  /** The start position of each attempt, as chosen by the archive. */
   private final List<Long> begins = Collections.synchronizedList(new ArrayList<>());
 
   /** Ranges of the first half that were read after the interruption. */
@@ -106,7 +106,7 @@ class CutHashBackupTest {
     return (WorkResult.BackedUp) report.result().orElseThrow();
   }
 
-  private void assertWentOn(WorkResult.BackedUp result) throws Exception {
+  private void assertContinued(WorkResult.BackedUp result) throws Exception {
     assertThat(begins).containsExactly(0L, (long) MIDDLE);
     assertThat(readAgain).isEmpty();
     assertThat(result.bytesResent()).isZero();
@@ -143,10 +143,10 @@ class CutHashBackupTest {
     for (int at : new int[] {0, 2 * MIB, 9 * MIB, BYTES - 4096}) source.putRandom(at, 4096);
   }
 
-  private void assertLoggedWentOn() throws Exception {
+  private void assertLoggedContinued() throws Exception {
     WorkResult.BackedUp result = hash("run/hash", 3);
     source.history.put(result.gid(), source.model.clone());
-    assertWentOn(result);
+    assertContinued(result);
     source.awaitPoint(result.gid());
     source.assertRestored(result.gid());
     source.write(20);
@@ -156,7 +156,7 @@ class CutHashBackupTest {
   }
 
   @Test
-  void aLoggedVolumeGoesOnAfterACut() throws Exception {
+  void aLoggedVolumeResumesAfterADisconnect() throws Exception {
     beginLogged();
     inTheMiddle(
         group.ownPlace().data(),
@@ -164,11 +164,11 @@ class CutHashBackupTest {
           write();
           cutConnection();
         });
-    assertLoggedWentOn();
+    assertLoggedContinued();
   }
 
   @Test
-  void aLoggedVolumeGoesOnAfterTheDeathOfItsArchive() throws Exception {
+  void aLoggedVolumeResumesAfterAnArchiveCrash() throws Exception {
     beginLogged();
     inTheMiddle(
         group.ownPlace().data(),
@@ -176,7 +176,7 @@ class CutHashBackupTest {
           write();
           group.archive.dieAndStart();
         });
-    assertLoggedWentOn();
+    assertLoggedContinued();
   }
 
   // ---- a plain volume
@@ -206,24 +206,24 @@ class CutHashBackupTest {
   }
 
   @Test
-  void aPlainVolumeGoesOnAfterACut() throws Exception {
+  void aPlainVolumeResumesAfterADisconnect() throws Exception {
     beginPlain();
     inTheMiddle(TwinGroup.SOURCE, this::cutConnection);
     WorkResult.BackedUp result = hash("run/hash", 3);
-    assertWentOn(result);
+    assertContinued(result);
     assertRestored(result);
   }
 
   @Test
-  void aPlainVolumeGoesOnAfterTheDeathOfItsArchive() throws Exception {
+  void aPlainVolumeResumesAfterAnArchiveCrash() throws Exception {
     beginPlain();
     inTheMiddle(TwinGroup.SOURCE, group.archive::dieAndStart);
     WorkResult.BackedUp result = hash("run/hash", 3);
-    assertWentOn(result);
+    assertContinued(result);
     assertRestored(result);
   }
 
-  /** Interrupted, and cancelled before it continues. */
+  /** Interrupts the backup and cancels it before it resumes. */
   private void giveUp() throws Exception {
     inTheMiddle(TwinGroup.SOURCE, () -> group.wire.partition("s0", "a0", random));
     group.storage.start("run/cut", 3, new Work.HashBackup("a0", group.archive.address, 0));
@@ -234,18 +234,18 @@ class CutHashBackupTest {
   }
 
   @Test
-  void anotherRunGoesOnWithIt() throws Exception {
+  void anotherRunResumesTheBackup() throws Exception {
     beginPlain();
     giveUp();
     WorkResult.BackedUp result = hash("run/hash", 4);
-    assertWentOn(result);
+    assertContinued(result);
     assertThat(result.startedAt()).isEqualTo(MIDDLE);
     assertRestored(result);
   }
 
-  /** Rule L10: data of two states of the source are never combined. */
+  /** Rule L10: data from two states of the source is never combined. */
   @Test
-  void aSourceThatWasWrittenToSinceIsComparedAnew() throws Exception {
+  void aSourceWrittenInTheMeantimeIsComparedAgain() throws Exception {
     beginPlain();
     giveUp();
     change(3 * MIB);
@@ -256,7 +256,7 @@ class CutHashBackupTest {
   }
 
   @Test
-  void nothingIsLeftWhenAnotherBackupReplacesIt() throws Exception {
+  void nothingIsLeftWhenAnotherBackupReplacesTheInterruptedOne() throws Exception {
     beginPlain();
     giveUp();
     group.backUp("run/other", 4);

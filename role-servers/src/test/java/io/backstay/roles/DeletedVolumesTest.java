@@ -30,12 +30,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The points of a cleared volume stay for 7 days, as far as there is room (rule U13). */
+/** The points of a cleared volume are kept for 7 days, space permitting (rule U13). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class DeletedVolumesTest {
   private static final int BYTES = 3 * MIB;
 
-  /** The other volumes in these tests have another birth. */
+  /** The other volumes in these tests have a different birth (version of the first record). */
   private static final ProtectionRecord RECORD = TwinGroup.record(BYTES);
 
   private final JumpingTime time = new JumpingTime(FasterTime.by(20));
@@ -81,7 +81,7 @@ class DeletedVolumesTest {
     return volumes().list().stream().filter(name -> name.startsWith("vol0~")).findFirst();
   }
 
-  /** Starts work on the copy that was put aside. */
+  /** Starts work on the copy that was quarantined. */
   private OperationReport run(String operation, Work work) throws Exception {
     String volume = aside().orElseThrow();
     group.archive.service.answer(WORKER, new Command.Start(operation, volume, 0, work));
@@ -94,7 +94,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void aClearedVolumeComesBackWithAllItsPoints() throws Exception {
+  void aClearedVolumeIsRecoveredWithAllItsPoints() throws Exception {
     WorkResult.VolumeCleared result = cleared("clear", 4);
     assertThat(result.pointsDestroyed()).isEqualTo(1);
     assertThat(result.recoverableUntil().orElseThrow())
@@ -113,7 +113,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void anotherVolumeWithThatNameStartsEmptyAndBothCanBeDeleted() throws Exception {
+  void aNewVolumeWithTheSameNameStartsEmptyAndBothCanBeDeleted() throws Exception {
     cleared("clear", 4);
     group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).bornAs(5)));
     group.archive.await("add");
@@ -130,7 +130,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void itGoesAfterSevenDaysAndNoJumpOfTheClockShortensThat() throws Exception {
+  void aClearedVolumeIsPurgedAfterSevenDaysDespiteClockJumps() throws Exception {
     cleared("clear", 4);
     time.jump(Duration.ofDays(30));
     time.pass(Duration.ofDays(6));
@@ -142,7 +142,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void whoHasAStolenKeyCannotDeleteItForGoodOnTheSameDay() throws Exception {
+  void aStolenKeyCannotPurgeAClearedVolumeOnTheSameDay() throws Exception {
     cleared("clear", 4);
     String volume = aside().orElseThrow();
     Work forGood =
@@ -165,9 +165,9 @@ class DeletedVolumesTest {
     }
   }
 
-  /** Only as many as needed, and no backup waits. */
+  /** Only as many volumes as necessary are purged, and no backup waits. */
   @Test
-  void aFullDiskTakesTheOldestFirst() throws Exception {
+  void aFullDiskPurgesTheOldestVolumeFirst() throws Exception {
     cleared("clear", 4);
     String oldest = aside().orElseThrow();
     group.archive.start("add", 5, TwinGroup.add(TwinGroup.record(BYTES).bornAs(5)));
@@ -184,7 +184,7 @@ class DeletedVolumesTest {
     assertThat(volumes().list()).hasSize(2).doesNotContain(oldest);
   }
 
-  /** A backup of the volume fits only if something is deleted before. */
+  /** Fills the disk so that a backup of the volume fits only if something is deleted first. */
   private void fill() throws IOException {
     Directory others = group.archive.disk.directory("/others");
     try (AppendFile file = others.append("file")) {
@@ -215,7 +215,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void aDeletedPointComesBackUntilItsDataAreRemoved() throws Exception {
+  void aDeletedPointIsRecoverableUntilItsDataIsRemoved() throws Exception {
     String diffs = "/state/volumes/vol0/diffs";
     byte[] second = group.rewriteSource(BYTES, 8);
     hashBackUp("run/second", 4);
@@ -242,7 +242,7 @@ class DeletedVolumesTest {
   }
 
   @Test
-  void aFullDiskTakesImagesOfDeletedPoints() throws Exception {
+  void aFullDiskPurgesImagesOfDeletedPoints() throws Exception {
     group.backUp("run/second", 4);
     delete(gid, 5);
     assertThat(count("/state/volumes/vol0", ".raw")).isEqualTo(2);
@@ -257,19 +257,19 @@ class DeletedVolumesTest {
   /** The process is killed before the first operation on its disk, before the second, and so on. */
   @Extra
   @Test
-  void whereverTheArchiveDiesNothingIsLost() throws Exception {
+  void nothingIsLostInAnArchiveCrashAtAnyStep() throws Exception {
     int at = 0;
     boolean died = true;
     while (died) {
       TwinGroup one = new TwinGroup();
       try {
-        byte[] its = backUp(one);
+        byte[] own = backUp(one);
         long point = one.points().getFirst().gid();
         died = dyingAt(one, ++at, "clear", 4, clear("clear"));
         died |= dyingAt(one, at, "undelete", 5, TwinGroup.add(RECORD.withVersion(5)));
         assertThat(one.restored("restore", point, "/restore/again"))
             .as("died at %d", at)
-            .isEqualTo(its);
+            .isEqualTo(own);
       } finally {
         one.die();
       }
@@ -277,7 +277,7 @@ class DeletedVolumesTest {
     assertThat(at).isGreaterThan(20);
   }
 
-  /** Starts the operation again after a crash, as the worker does. */
+  /** Restarts the operation after a crash, as the worker does. */
   private static boolean dyingAt(TwinGroup group, int at, String operation, long epoch, Work work)
       throws Exception {
     AtomicInteger operations = new AtomicInteger();

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An archive asks the catalog directly before it destroys data (rule K11). */
+/** An archive asks the catalog immediately before it destroys data (rule K11). */
 @Timeout(60)
 class DestroyCheckTest {
   private static final int BYTES = 2 * TwinGroup.MIB;
@@ -79,7 +79,7 @@ class DestroyCheckTest {
   }
 
   @Test
-  void aRunThatIsOverDestroysNothing() throws Exception {
+  void aFinishedRunDestroysNothing() throws Exception {
     group.whenDestroying(
         _ -> new Reply.Refused(Refusal.of(RefusalCode.SUPERSEDED, "the run was cancelled")));
     for (Map.Entry<String, Work> each : destroying().entrySet()) {
@@ -99,7 +99,7 @@ class DestroyCheckTest {
    * changes nothing (rule R0b).
    */
   @Test
-  void whileTheCatalogIsAwayNothingIsDestroyed() throws Exception {
+  void nothingIsDestroyedWhileTheCatalogIsUnreachable() throws Exception {
     AtomicInteger asked = new AtomicInteger();
     group.whenDestroying(_ -> {
       asked.incrementAndGet();

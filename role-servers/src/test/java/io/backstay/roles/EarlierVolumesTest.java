@@ -13,6 +13,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
 import io.backstay.seam.Directory;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -27,15 +28,15 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A volume is cleared while an archive is offline, and another one gets its name. By rule R0, the
- * points of the first one are put aside and never continued.
+ * A volume is cleared while an archive is offline, and a new volume takes its name. By rule R0, the
+ * first volume's points are quarantined and never extended.
  */
 @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class EarlierVolumesTest {
   private static final int SIZE = 3 * MIB;
 
   /**
-   * The second volume with the name. The version of its first record is the epoch of its
+   * The second volume with the same name. The version of its first record is the epoch of its
    * reservation.
    */
   private static final ProtectionRecord SECOND = TwinGroup.record(SIZE).bornAs(9);
@@ -66,15 +67,15 @@ class EarlierVolumesTest {
   }
 
   @Test
-  void theArchiveIsToldOfTheSecondVolume() throws Exception {
+  void theArchiveIsNotifiedOfTheSecondVolume() throws Exception {
     group.archive.start("add/second", 9, TwinGroup.add(SECOND));
     assertThat(group.archive.await("add/second").state()).isEqualTo(OperationReport.State.DONE);
     assertSecondVolumeWorks();
   }
 
-  /** As after a rehearsal on another machine (rule J4). */
+  /** As after a rehearsal on another host (rule J4). */
   @Test
-  void aCopyOfAnotherHistoryIsPutAsideAndCanBeRestored() throws Exception {
+  void aCopyFromAnotherHistoryIsQuarantinedAndCanBeRestored() throws Exception {
     History original = new History("00000001", List.of());
     History rehearsal = original.fork(5, new Random(1));
     ProtectionRecord rehearsed = TwinGroup.record(SIZE).withVersion(1L << 40).in(rehearsal);
@@ -83,7 +84,7 @@ class EarlierVolumesTest {
 
     ProtectionRecord record = TwinGroup.record(SIZE).in(original);
     CatalogView view =
-        new CatalogView(
+        Brief.catalogView(
             new CatalogMark(original, 9),
             "g",
             Instant.EPOCH,
@@ -146,7 +147,7 @@ class EarlierVolumesTest {
   }
 
   @Test
-  void pointsThatAreExportedAreNotPutAside() throws Exception {
+  void exportedPointsAreNotQuarantined() throws Exception {
     group.archive.service.answer(
         TwinGroup.OPERATOR, new Command.OpenExport("vol0", 0, "then", false));
     assertThatThrownBy(() -> group.archive.start("add/second", 9, TwinGroup.add(SECOND)))
@@ -157,7 +158,7 @@ class EarlierVolumesTest {
   }
 
   @Test
-  void afterADeathHalfwayEitherAllOfItHappenedOrNothing() throws Exception {
+  void theChangeIsAtomicDespiteACrashHalfway() throws Exception {
     group.archive.start("add/second", 9, TwinGroup.add(SECOND));
     group.archive.await("add/second");
     group.archive.die();

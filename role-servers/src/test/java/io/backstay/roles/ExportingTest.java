@@ -6,7 +6,6 @@ import static io.backstay.roles.TwinGroup.grant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.log.WaitingClient;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -14,6 +13,7 @@ import io.backstay.model.Role;
 import io.backstay.model.Work;
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
+import io.backstay.storage.log.WaitingClient;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import io.backstay.wire.Peer;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Rule X8: an archive serves a point at once, and keeps it while it is served. */
+/** Rule X8: an archive serves a point immediately, and keeps it while it is served. */
 @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ExportingTest {
   private static final int SIZE = 5 * MIB + 3 * 512;
@@ -72,7 +72,7 @@ class ExportingTest {
   }
 
   @Test
-  void aRottenBitIsNeverReadAndTheRestIs() throws Exception {
+  void aFlippedBitIsNeverServedButTheRestIs() throws Exception {
     int at = 0;
     while (first[at] == 0) at++;
     export(0, "then", false);
@@ -106,7 +106,7 @@ class ExportingTest {
 
   /** Rule K5. */
   @Test
-  void operatorsExportAndNobodyElse() throws Exception {
+  void onlyOperatorsCanExport() throws Exception {
     Peer storage = new Peer("g", "s0", Role.STORAGE);
     Command open = new Command.OpenExport("vol0", 1, "now", false);
     Command close = new Command.CloseExport("vol0", "now");

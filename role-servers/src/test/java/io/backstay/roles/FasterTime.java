@@ -18,7 +18,7 @@ final class FasterTime extends OtherTime {
     return new FasterTime(times, Duration.ofDays(1));
   }
 
-  /** As {@link #by}, but longer waits at a gate than this do not end by themselves. */
+  /** Like {@link #by}, but waits at a gate that are longer than {@code waitMax} never time out. */
   static FasterTime patient(int times, Duration waitMax) {
     return new FasterTime(times, waitMax);
   }

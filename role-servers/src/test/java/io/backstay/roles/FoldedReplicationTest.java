@@ -48,7 +48,7 @@ class FoldedReplicationTest extends TwoArchives {
   }
 
   @Test
-  void onlyPointsThatStayArrive() throws Exception {
+  void onlyRetainedPointsAreReplicated() throws Exception {
     begin();
     assertThat(folded().way()).isEqualTo(Way.FULL);
     cuts(2);
@@ -70,7 +70,7 @@ class FoldedReplicationTest extends TwoArchives {
   }
 
   @Test
-  void aCutConnectionLosesNoPoint() throws Exception {
+  void aBrokenConnectionLosesNoPoint() throws Exception {
     begin();
     replicated();
     for (int i = 0; i < 3; i++) {

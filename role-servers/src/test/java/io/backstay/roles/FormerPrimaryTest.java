@@ -11,14 +11,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * The primary archive dies and another one takes its place. Then the old one returns with points
+ * The primary archive dies and another one replaces it. Then the old primary returns with points
  * that no other archive has (rule R6).
  */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Slow
 class FormerPrimaryTest extends TwoArchives {
   @Test
-  void itKeepsItsOwnPointsAndGetsTheNewOnes() throws Exception {
+  void thePreviousPrimaryKeepsItsOwnPointsAndGetsTheNewOnes() throws Exception {
     begin();
     replicated();
     snapshots(2);

@@ -33,7 +33,7 @@ class FullDiskTest {
   /** Each transfer writes some data before it stops. */
   private static final long ROOM = BYTES / 2;
 
-  /** Data in transfer when the disk becomes full. */
+  /** Data in flight when the disk fills up. */
   private static final long IN_FLIGHT = 16L * MIB;
 
   private final JumpingTime time = new JumpingTime(FasterTime.by(20));
@@ -91,7 +91,7 @@ class FullDiskTest {
             .storage
             .watch("run/second")
             .waiting()
-            .filter(it -> it.contains("no space"))
+            .filter(waiting -> waiting.cause().contains("no space"))
             .isPresent());
     assertThat(others().usableBytes()).as("bulk leaves room").isGreaterThan(MIB);
     assertThat(group.archive.disk.directory("/state").sizeBytes("reserved-space"))
@@ -108,16 +108,16 @@ class FullDiskTest {
   }
 
   @Test
-  void aHashBackupLeavesTheReserveAndContinuesWhereItWas() throws Exception {
+  void aHashBackupSparesTheReserveAndResumesWhereItStopped() throws Exception {
     continues(new Work.HashBackup("a0", group.archive.address, 0));
   }
 
   @Test
-  void aFullBackupLeavesTheReserveAndContinuesWhereItWas() throws Exception {
+  void aFullBackupSparesTheReserveAndResumesWhereItStopped() throws Exception {
     continues(group.backup());
   }
 
-  // ---- making room
+  // ---- freeing space
 
   /** Makes points with this number of changes each, and fills the rest of the disk completely. */
   private LoggedSource full(int points, int changes) throws Exception {
@@ -170,7 +170,7 @@ class FullDiskTest {
 
   /** Rule G3. */
   @Test
-  void withoutInodesDiffsWaitAtTheProxyAndPointsCanBeDeleted() throws Exception {
+  void diffsWaitAtTheProxyAndPointsCanBeDeletedWhenInodesRunOut() throws Exception {
     group.archive.die();
     group.archive.disk.inodes(500);
     group.archive.start();
@@ -193,9 +193,9 @@ class FullDiskTest {
     source.assertRestored(source.newest());
   }
 
-  /** Once, the deletion waited for the space that it was meant to free. */
+  /** Regression test: the deletion waited for the space that it was meant to free. */
   @Test
-  void whereTwoDiffsDoNotFitAsOneTheOldestPointsCanGo() throws Exception {
+  void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
     LoggedSource source = full(4, 60);
     List<Long> before = gids();
     String kept = "%d-%d".formatted(before.get(1), before.get(3));
@@ -222,7 +222,7 @@ class FullDiskTest {
   }
 
   @Test
-  void aPolicyMakesRoomOnAFullDisk() throws Exception {
+  void aPolicyFreesSpaceOnAFullDisk() throws Exception {
     full(24, 60);
     List<Long> before = gids();
     done(

@@ -18,13 +18,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * After any gap in the log of a volume, a hash backup continues the protection, and the points
- * before and after it are right (rule H1).
+ * After any gap in a volume's log, a hash backup resumes protection, and the points before and
+ * after the gap are correct (rule H1).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class GapsTest extends TornLog {
   @Test
-  void aLogThatRanFull() throws Exception {
+  void theGapFromALogOverflowIsClosed() throws Exception {
     group.proxy.die();
     while (source.logFacts().givenUp().isEmpty()) source.putRandom(MIB, 4 * MIB);
     group.proxy.start();
@@ -32,7 +32,7 @@ class GapsTest extends TornLog {
     assertAllRestored();
   }
 
-  /** No log was sent that was only in the tail (rule X4), so there is no gap (rule H3). */
+  /** Log that is only in the tail is never sent (rule X4), so there is no gap (rule H3). */
   @Test
   void aLostTailTearsNothing() throws Exception {
     Directory own = group.storage.disk.directory("/state/volumes/vol0");
@@ -49,7 +49,7 @@ class GapsTest extends TornLog {
   }
 
   @Test
-  void aStorageThatWasPutBackToAnOlderCopy() throws Exception {
+  void theGapFromARolledBackStorageIsClosed() throws Exception {
     byte[] copied = source.model.clone();
     group.storage.die();
     MemoryDisk copy = group.storage.disk.copy();
@@ -67,10 +67,10 @@ class GapsTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Once, the later diffs waited for it for ever. */
+  /** Regression test: later diffs waited forever for the unreadable one. */
   @Extra
   @Test
-  void aDiffThatTheProxyCanNeverRead() throws Exception {
+  void theGapFromAnUnreadableDiffAtTheProxyIsClosed() throws Exception {
     group.wire.partition("p0", "a0", new Random(1));
     for (int i = 0; i < 3; i++) {
       source.write(20);
@@ -96,7 +96,7 @@ class GapsTest extends TornLog {
   }
 
   @Test
-  void aVolumeThatGrewMeanwhile() throws Exception {
+  void aGapIsClosedAfterTheVolumeHasGrown() throws Exception {
     reset();
     source.resize(BYTES + 3 * MIB, 2, Shipping.by(List.of("p0")));
     source.putRandom(BYTES, MIB);
@@ -105,8 +105,8 @@ class GapsTest extends TornLog {
   }
 
   /**
-   * With many backups at the same time, each may get no more than two. None may keep some and wait
-   * for more.
+   * With many concurrent backups, each may get only two buffers. None may hold buffers while
+   * waiting for more.
    */
   @Test
   void aHashBackupNeedsNoMoreThanTwoBuffers() throws Exception {
@@ -118,7 +118,7 @@ class GapsTest extends TornLog {
   }
 
   @Test
-  void aFullBackupAndAnotherGapBehindAHashBackup() throws Exception {
+  void aHashBackupCanBeFollowedByAFullBackupAndAnotherGap() throws Exception {
     reset();
     source.write(20);
     catchUp();

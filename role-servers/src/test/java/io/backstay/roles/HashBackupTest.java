@@ -97,8 +97,8 @@ class HashBackupTest {
 
   /**
    * The order of a hash backup (rule H2): the begin cut comes before the comparison, the log is
-   * sent during it, and the end cut comes last. So the point contains all writes during the
-   * comparison, before and after its current position.
+   * sent during it, and the end cut comes last. So the point contains all writes made during the
+   * comparison, both behind and ahead of its position.
    */
   @Test
   void theVolumeIsWrittenToWhileItIsCompared() throws Exception {
@@ -145,17 +145,18 @@ class HashBackupTest {
 
   /** Rule H3. */
   @Test
-  void anUnbrokenLogNeedsNone() throws Exception {
+  void anUnbrokenLogNeedsNoHashBackup() throws Exception {
     begin();
     OperationReport report = hash("run/hash", 3);
     assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.LOG_UNBROKEN);
   }
 
   /**
-   * Rule H1: a merge keeps the point at which a bridge begins, and an apply can cross the bridge.
+   * Rule H1: a merge keeps the point at which a hash backup starts, and an apply can cross the hash
+   * backup.
    */
   @Test
-  void mergesAndAppliesRespectTheBridge() throws Exception {
+  void mergesAndAppliesRespectTheHashBackup() throws Exception {
     begin();
     long before = source.newest();
     source.write(30);

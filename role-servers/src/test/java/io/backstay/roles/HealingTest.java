@@ -2,8 +2,8 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.OldSidecars;
 import io.backstay.chain.Diff;
-import io.backstay.images.OldSidecars;
 import io.backstay.model.Heal;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
@@ -13,6 +13,7 @@ import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.Directory;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Damaged data of an archive are replaced by those of another one (rule P19). */
+/** Damaged data at one archive is replaced with data from another (rule P19). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class HealingTest extends TwoArchives {
   private static final String VOLUME = "/state/volumes/vol0/";
@@ -68,7 +69,7 @@ class HealingTest extends TwoArchives {
     return ((Reply.Volumes) reply).volumes().getFirst().troubles().stream().findFirst();
   }
 
-  /** The known damage of the data that new points need. */
+  /** Any known damage to the data that new points need. */
   private Optional<String> damage() throws Exception {
     Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().damage();
@@ -83,7 +84,7 @@ class HealingTest extends TwoArchives {
   }
 
   @Test
-  void damagedDiffsAndImagesGetTheBytesOfTheOtherArchive() throws Exception {
+  void damagedDiffsAndImagesAreRepairedFromTheOtherArchive() throws Exception {
     String diff = commonDiff();
     group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
     group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
@@ -92,7 +93,7 @@ class HealingTest extends TwoArchives {
     assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
     assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.DAMAGED);
     assertThat(trouble().orElseThrow().found())
-        .startsWith("stored data at a0 are damaged")
+        .startsWith("stored data on a0 is damaged")
         .contains("point " + newest)
         .contains(name(diff));
 
@@ -106,13 +107,14 @@ class HealingTest extends TwoArchives {
     assertAllAreRight();
   }
 
-  /** The apply gives the image a later time, but it is no new backup. */
+  /** The apply gives the image a later time, but it is not a new backup. */
   @Test
   void anApplyDoesNotHideKnownDamage() throws Exception {
     group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
     long first = group.points().getFirst().gid();
     assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
-    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7); // Otherwise the apply might notice it.
+    group.archive.disk.rot(
+        IMAGE, 11 * TwinGroup.MIB, 7); // Undo the damage, or the apply might notice it.
     snapshots(1);
     long gid = replicated().gid();
     Signed grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
@@ -121,7 +123,7 @@ class HealingTest extends TwoArchives {
   }
 
   @Test
-  void whatBothArchivesHaveDamagedIsNamedAndStays() throws Exception {
+  void dataDamagedAtBothArchivesIsReportedAndLeftAlone() throws Exception {
     String diff = commonDiff();
     group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
     group.otherArchive.disk.rot(diff, IN_A_PAYLOAD, 3);
@@ -152,7 +154,7 @@ class HealingTest extends TwoArchives {
             .orElseThrow();
   }
 
-  /** Otherwise, verify, restore and heal would wait for the file for ever. */
+  /** Otherwise, verify, restore and heal would wait for the file forever. */
   @Test
   void aMissingFileIsDamage() throws Exception {
     long newest = group.points().getLast().gid();
@@ -181,14 +183,14 @@ class HealingTest extends TwoArchives {
   }
 
   @Test
-  void anImageThatLostItsDataGetsThoseOfTheOtherArchive() throws Exception {
+  void anImageThatLostItsDataIsRepairedFromTheOtherArchive() throws Exception {
     delete(group.archive, IMAGE);
     assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed())
         .isPositive();
     assertAllAreRight();
   }
 
-  /** Rule G8: the former format of checksums stays usable. */
+  /** Rule G8: the previous checksum format remains usable. */
   @Test
   void anImageWithChecksumsOfVersion1IsHealed() throws Exception {
     OldSidecars.downgrade(group.archive.disk.directory(VOLUME), name(SUMS));
@@ -200,7 +202,7 @@ class HealingTest extends TwoArchives {
     assertAllAreRight();
   }
 
-  /** No other archive has an image with the same data there. */
+  /** No other archive has an image with the same data at the damaged position. */
   @Test
   void anImageThatWasReadWhileClientsWroteIsHealed() throws Exception {
     Client client = new Client();
@@ -240,16 +242,16 @@ class HealingTest extends TwoArchives {
     assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
     OperationReport report = run(new Heal("a1"));
     assertThat(report.refusal().orElseThrow().next())
-        .startsWith("backstay replicate vol0 --to a0 --archive a1");
+        .contains("backstay replicate vol0 --to a0 --archive a1");
     done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
     assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(trouble()).isEmpty();
     assertAllAreRight();
   }
 
-  /** The advice must not be the same command again, which cannot help. */
+  /** The advice must not be to repeat the same command, which cannot help. */
   @Test
-  void whatCannotBeHealedNeedsABackup() throws Exception {
+  void damageThatCannotBeHealedNeedsABackup() throws Exception {
     long first = group.points().getFirst().gid();
     deleteSums(group.archive);
     deleteSums(group.otherArchive);
@@ -273,7 +275,7 @@ class HealingTest extends TwoArchives {
     group.otherArchive.loseDisk();
     group.otherArchive.start();
     done(group.otherArchive, TwinGroup.add(record), 40);
-    Work replicate = new Work.Replicate("a1", 0);
+    Work replicate = Brief.replicate("a1", 0);
     assertThat(TwinGroup.refusal(run(replicate))).isEqualTo(RefusalCode.CORRUPT);
     source.backUp("run/full2");
     OperationReport report = run(replicate);
@@ -281,9 +283,9 @@ class HealingTest extends TwoArchives {
     assertThat(replicas().getLast().gid()).isEqualTo(group.points().getLast().gid());
   }
 
-  /** The damaged file is kept, but does not prevent the arrival of the good one. */
+  /** The damaged file is kept, but does not block the good copy. */
   @Test
-  void aDiffThatLostItsSidecarComesBackFromTheOtherArchive() throws Exception {
+  void aDiffThatLostItsSidecarIsRecoveredFromTheOtherArchive() throws Exception {
     String diff = commonDiff();
     delete(group.archive, sidecarOf(diff));
     group.archive.dieAndStart();
@@ -299,7 +301,7 @@ class HealingTest extends TwoArchives {
 
   /** If no other archive can help, the source still has the data of the newest state. */
   @Test
-  void aHashBackupMakesNewPointsThatAreRight() throws Exception {
+  void aHashBackupCreatesCorrectNewPoints() throws Exception {
     group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
     long old = group.points().getFirst().gid();
     assertThat(damage()).isEmpty();
@@ -316,7 +318,7 @@ class HealingTest extends TwoArchives {
   }
 
   @Test
-  void damageOfAnOlderImageDoesNotConcernNewPoints() throws Exception {
+  void damageInAnOlderImageDoesNotAffectNewPoints() throws Exception {
     source.backUp("run/full2");
     snapshots(1);
     group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);

@@ -3,7 +3,6 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -13,6 +12,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.nio.ByteBuffer;
@@ -45,7 +45,7 @@ final class LoggedSource {
     this.model = new byte[bytes];
   }
 
-  /** Adds the volume at storage and archive. Then it is served. */
+  /** Adds the volume at the storage and the archive, after which it is served. */
   void add(Shipping shipping) throws Exception {
     Work add = TwinGroup.add(record(1, model.length, shipping));
     group.archive.start("add/a0", 1, add);
@@ -56,17 +56,18 @@ final class LoggedSource {
 
   ProtectionRecord record(long version, long bytes, Shipping shipping) throws Exception {
     Reply.OwnPlace own = group.ownPlace();
-    return new ProtectionRecord(
-        version,
-        "vol0",
-        VolumeKind.LOGGED,
-        bytes,
-        device == null ? own.data() : device,
-        "s0",
-        List.of("a0"),
-        "a0",
-        Optional.of(new LogPlan(own.log(), 32 * MIB, MIB)),
-        Optional.of(shipping));
+    return ProtectionRecord.builder()
+        .version(version)
+        .volume("vol0")
+        .kind(VolumeKind.LOGGED)
+        .sizeBytes(bytes)
+        .device(device == null ? own.data() : device)
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .log(Optional.of(Brief.logPlan(own.log(), 32 * MIB, MIB)))
+        .shipping(Optional.of(shipping))
+        .build();
   }
 
   /** Changes the size, first at the archive (rule L9). */
@@ -80,7 +81,7 @@ final class LoggedSource {
     model = Arrays.copyOf(model, bytes);
   }
 
-  /** Sets another record at the storage, which sends it to the other servers (rule M3). */
+  /** Sets a new record at the storage, which sends it to the other servers (rule M3). */
   void set(long version, Shipping shipping) throws Exception {
     String operation = "set/" + version;
     group.storage.start(

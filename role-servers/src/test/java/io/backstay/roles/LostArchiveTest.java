@@ -7,7 +7,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** One of two archives has lost its files, and there is a gap in the log, too (rule M2). */
+/** One of two archives has lost its files, and the log also has a gap (rule M2). */
 @Timeout(value = 60, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class LostArchiveTest extends TwoArchives {
   @BeforeEach
@@ -17,7 +17,7 @@ class LostArchiveTest extends TwoArchives {
   }
 
   @Test
-  void theOtherOneGetsANewBackup() throws Exception {
+  void theOtherArchiveGetsANewBackup() throws Exception {
     group.otherArchive.die();
     group.otherArchive.loseDisk();
     group.otherArchive.start();

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A storage has lost its metadata of a volume, or has old ones, but the data exist. No writes are
+ * A storage's metadata for a volume is lost or outdated, but the data still exists. No writes are
  * lost, and a hash backup protects the volume again (rule H1).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -88,16 +88,16 @@ class LostMetadataTest extends TornLog {
   }
 
   @Test
-  void withoutItsCutsTheVolumeHasAllThatWasWritten() throws Exception {
+  void allWritesSurviveTheLossOfTheCuts() throws Exception {
     source.write(20);
     loseCuts();
     catchUp();
     assertAllRestored();
   }
 
-  /** The file lost its end. Its log and its data are whole, so nobody has to accept anything. */
+  /** The cuts file lost its end. The log and the data are intact, so no loss has to be accepted. */
   @Test
-  void withOldCutsTheVolumeIsServedAndAHashBackupClosesTheGap() throws Exception {
+  void aVolumeWithOldCutsIsServedAndAHashBackupClosesTheGap() throws Exception {
     byte[] old = own().read("cuts");
     reset();
     catchUp();
@@ -110,9 +110,12 @@ class LostMetadataTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Once, the storage was taken for an older copy, and a recovery replaced its newest writes. */
+  /**
+   * Regression test: the storage was mistaken for an older copy, and a recovery overwrote its
+   * newest writes.
+   */
   @Test
-  void withOneWrongBitInItsNewestCutTheStorageIsNoOlderCopy() throws Exception {
+  void aFlippedBitInTheNewestCutIsNotMistakenForARollback() throws Exception {
     writeAndTakeASnapshot();
     source.write(20);
     group.storage.die();
@@ -126,7 +129,7 @@ class LostMetadataTest extends TornLog {
   }
 
   @Test
-  void damagedLogEndsTheBackupAndAHashBackupClosesTheGap() throws Exception {
+  void aDamagedLogStopsTheBackupAndAHashBackupClosesTheGap() throws Exception {
     group.proxy.die();
     writeWithoutProxy();
     byte[] lost = new byte[4096];
@@ -156,16 +159,16 @@ class LostMetadataTest extends TornLog {
     throw new AssertionError("it is not in the log");
   }
 
-  /** Diffs of the old log that come later are other points than those of the new one. */
+  /** Late diffs from the old log are different points from those of the new log. */
   @Test
-  void whatAProxyStillHasIsTakenForNothingElse() throws Exception {
+  void diffsLeftAtAProxyAreNotMistakenForNewOnes() throws Exception {
     sendToTheProxyAlone();
     loseCuts();
     mendAndLetTheProxyGoOn();
   }
 
   @Test
-  void withoutItsMetadataTheVolumeIsAddedAgainAndItsLogGoesOn() throws Exception {
+  void aVolumeWithoutMetadataIsAddedAgainAndItsLogContinues() throws Exception {
     source.write(20);
     group.storage.die();
     for (String name : List.of("metadata", "metadata-copy")) own().delete(name);
@@ -177,7 +180,7 @@ class LostMetadataTest extends TornLog {
 
   /** The log of its old cuts was already sent and released. */
   @Test
-  void anOldMemoryIsNoticed() throws Exception {
+  void outdatedMetadataIsDetected() throws Exception {
     Map<String, byte[]> old = new HashMap<>();
     for (String name : MEMORY) old.put(name, own().read(name));
     writeAndTakeASnapshot();
@@ -193,7 +196,7 @@ class LostMetadataTest extends TornLog {
 
   /** The log is lost, too, with the writes that were not on the device yet. */
   @Test
-  void withoutItsDirectoryTheDeviceIsAddedAgainAsItIs() throws Exception {
+  void aDeviceWithoutItsDirectoryIsAddedAgainUnchanged() throws Exception {
     source.write(20);
     group.storage.die();
     for (String name : own().list()) own().delete(name);
@@ -215,9 +218,9 @@ class LostMetadataTest extends TornLog {
     }
   }
 
-  /** Once, the older data were served and became the newest point. */
+  /** Regression test: the older data was served and became the newest point. */
   @Test
-  void dataThatAreOlderThanTheBackupsAreNotTakenWithoutAWord() throws Exception {
+  void dataOlderThanTheBackupsNeedsExplicitAcceptance() throws Exception {
     byte[] old = source.model.clone();
     writeAndTakeASnapshot();
     loseDirectory();
@@ -233,9 +236,9 @@ class LostMetadataTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Once, this waited for ever. */
+  /** Regression test: this waited forever. */
   @Test
-  void whatNoArchiveCanTellIsNotDecided() throws Exception {
+  void nothingIsDecidedIfNoArchiveCanTell() throws Exception {
     loseDirectory();
     group.archive.die();
     group.storage.start();
@@ -244,9 +247,9 @@ class LostMetadataTest extends TornLog {
     assertThat(report.refusal().orElseThrow().found()).contains("a0");
   }
 
-  /** Once, no command could help. */
+  /** Regression test: no command could repair this. */
   @Test
-  void withoutAllItsSmallFilesTheVolumeHasWhatItsLogHas() throws Exception {
+  void theLoggedWritesSurviveTheLossOfAllSmallFiles() throws Exception {
     writeAndTakeASnapshot();
     group.storage.die();
     for (String name : own().list()) if (!name.equals("log-device")) own().delete(name);
@@ -262,7 +265,7 @@ class LostMetadataTest extends TornLog {
   /** Writes that were only in memory are lost only if both copies are damaged. */
   @ParameterizedTest
   @EnumSource(FileDamage.class)
-  void withoutTheStateOfItsLogTheVolumeHasAllThatWasWritten(FileDamage damage) throws Exception {
+  void allWritesSurviveTheLossOfTheLogState(FileDamage damage) throws Exception {
     source.write(20);
     group.storage.die();
     damage.on(own(), "log-state");
@@ -276,7 +279,7 @@ class LostMetadataTest extends TornLog {
   }
 
   @Test
-  void aDataFileThatIsDeletedWhileItIsUsedComesBack() throws Exception {
+  void aDataFileDeletedWhileInUseIsRecovered() throws Exception {
     group.storage.disk.devices().delete(DEVICE);
     source.write(20);
     assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
@@ -287,9 +290,9 @@ class LostMetadataTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Once, the only offered command discarded the data of the data device. */
+  /** Regression test: the only suggested command discarded the contents of the data device. */
   @Test
-  void withoutItsLogTheVolumeHasAllThatWasWritten() throws Exception {
+  void allWritesSurviveTheLossOfTheLog() throws Exception {
     own().delete("log-device");
     source.write(20);
     assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
@@ -298,10 +301,13 @@ class LostMetadataTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Once, no command could help, although the data device and the tail had everything. */
+  /**
+   * Regression test: no command could repair this, although the data device and the tail had
+   * everything.
+   */
   @ParameterizedTest
   @EnumSource(names = {"EMPTY", "HALF"})
-  void withHalfItsLogTheVolumeHasAllThatWasWritten(FileDamage damage) throws Exception {
+  void allWritesSurviveTheLossOfHalfTheLog(FileDamage damage) throws Exception {
     source.write(20);
     group.storage.die();
     damage.on(own(), "log-device");

@@ -11,7 +11,7 @@ class OldRestoresTest {
   private final JumpingTime time = new JumpingTime(Time.system());
   @RegisterExtension final TwinGroup group = new TwinGroup(time);
 
-  /** Rule G10. Once, the records were deleted only when the server started. */
+  /** Rule G10. Regression test: the records were deleted only when the server started. */
   @Test
   void theRecordsOfOldRestoresAreDeletedWhileTheServerRuns() throws Exception {
     group.start();

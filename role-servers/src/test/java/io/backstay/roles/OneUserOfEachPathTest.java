@@ -54,16 +54,17 @@ class OneUserOfEachPathTest {
   }
 
   private static ProtectionRecord logged(String volume, String data, String log) {
-    return new ProtectionRecord(
-        1,
-        volume,
-        VolumeKind.LOGGED,
-        SIZE,
-        data,
-        "s0",
-        List.of("a0"),
-        "a0",
-        Optional.of(new LogPlan(log, 16L << 20, 1 << 20, OnLogFull.BLOCK)));
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume(volume)
+        .kind(VolumeKind.LOGGED)
+        .sizeBytes(SIZE)
+        .device(data)
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .log(Optional.of(new LogPlan(log, 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+        .build();
   }
 
   private Refusal refused(String volume, ProtectionRecord record) {
@@ -91,7 +92,7 @@ class OneUserOfEachPathTest {
   }
 
   @Test
-  void twoVolumesNeverHaveOneDevice() {
+  void twoVolumesNeverShareADevice() {
     Refusal refusal = refused("vol1", logged("vol1", SOURCE, "/log1"));
     assertThat(refusal.code()).isEqualTo(RefusalCode.IN_USE);
     assertThat(refusal.message()).contains(SOURCE, "the source of volume vol0");
@@ -100,9 +101,9 @@ class OneUserOfEachPathTest {
         .isEqualTo(RefusalCode.IN_USE);
   }
 
-  /** Once, this was repeated for ever. */
+  /** Regression test: this was retried forever. */
   @Test
-  void aVolumeFarLargerThanTheDiskIsRefusedAtOnce() throws Exception {
+  void aVolumeFarLargerThanTheDiskIsRefusedImmediately() throws Exception {
     group.storage.disk.capacity(1L << 30);
     Reply.OwnPlace own =
         (Reply.OwnPlace) group.storage.service.answer(WORKER, new Command.FindOwnPlace("big"));
@@ -111,7 +112,7 @@ class OneUserOfEachPathTest {
   }
 
   @Test
-  void anEntryThatAnotherServerRemovesWhileItIsReadIsNoError() throws Exception {
+  void anEntryRemovedByAnotherServerDuringAReadIsNotAnError() throws Exception {
     MemoryDisk disk = group.storage.disk;
     Directory machine = disk.directory("/machine");
     machine.publish("gone", new byte[1]);
@@ -126,9 +127,9 @@ class OneUserOfEachPathTest {
     assertThat(machine.has("gone")).isFalse();
   }
 
-  /** Rule N11: there is one list for root and for the user of the other servers. */
+  /** Rule N11: root and the user of the other servers share one list. */
   @Test
-  void aPathOfAServerThatAnotherUserRunsIsInUse() throws Exception {
+  void aPathOfAnotherUsersServerCountsAsInUse() throws Exception {
     MemoryDisk disk = group.storage.disk;
     new PathUses(
             disk.directory("/machine").child(PathUses.OTHER_USER),
@@ -142,11 +143,11 @@ class OneUserOfEachPathTest {
   }
 
   /**
-   * It may be used by a mount, a volume group or a virtual machine, which do not register with
-   * Backstay.
+   * The device may be used by a mount, a volume group or a virtual machine, which do not register
+   * with Backstay.
    */
   @Test
-  void aDeviceThatIsMountedIsNoDataDeviceOrLog() throws Exception {
+  void aMountedDeviceIsRefusedAsDataDeviceOrLog() throws Exception {
     group.storage.disk.addBlockDevice("/dev/data", SIZE);
     group.storage.disk.addBlockDevice("/dev/log", 32 * MIB);
     group.storage.disk.addBlockDevice("/dev/free", SIZE);
@@ -178,7 +179,16 @@ class OneUserOfEachPathTest {
   @Test
   void aSecondSourceOfTheSameFileIsRefusedAfterARestartToo() throws Exception {
     ProtectionRecord again =
-        new ProtectionRecord(1, "vol1", VolumeKind.PLAIN, SIZE, SOURCE, "s0", List.of("a0"), "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol1")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(SIZE)
+            .device(SOURCE)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
     assertThat(refused("vol1", again).code()).isEqualTo(RefusalCode.IN_USE);
     group.storage.dieAndStart();
     assertThat(refused("vol1", again).code()).isEqualTo(RefusalCode.IN_USE);
@@ -204,7 +214,7 @@ class OneUserOfEachPathTest {
 
   /** Rule K10: another disk at the old path is not the volume. */
   @Test
-  void anotherFileUnderTheSourcesPathIsNoBackupOfIt() throws Exception {
+  void aDifferentFileAtTheSourcePathIsNotBackedUp() throws Exception {
     Reply.DeviceFound found = examined("vol0", SOURCE);
     ProtectionRecord known = plain(2, found.source());
     group.storage.start("r2/set", 3, TwinGroup.set(known));
@@ -231,14 +241,17 @@ class OneUserOfEachPathTest {
         group.storage.service.answer(WORKER, new Command.ExamineDevice(path, Optional.of(volume)));
   }
 
-  /** A run asks before it writes a record to the catalog that the storage would refuse. */
+  /**
+   * A run checks first, so that it does not write a record to the catalog that the storage would
+   * refuse.
+   */
   @Test
-  void whoAsksForAPathHearsWhoUsesIt() throws Exception {
+  void aPathQueryReportsWhoUsesThePath() throws Exception {
     assertThat(examined("vol1", SOURCE).user()).contains("the source of volume vol0");
     assertThat(examined("vol0", SOURCE).user()).isEmpty();
   }
 
-  /** Once, the storage refused the volume's own file as in use. */
+  /** Regression test: the storage refused the volume's own file as being in use. */
   @Test
   void aVolumeFindsItsOwnFileAtAnotherPath() throws Exception {
     group.storage.disk.devices().rename(SOURCE, "/moved");
@@ -251,13 +264,21 @@ class OneUserOfEachPathTest {
     group.backUp("r3/backup", 4);
   }
 
-  /** Once, the storage refused it in 'volume set', but the catalog kept it. */
+  /** Regression test: the storage refused the device in 'volume set', but the catalog kept it. */
   @Test
-  void aResizeBringsNoDeviceThatSomebodyElseUses() throws Exception {
+  void aResizeCannotClaimADeviceThatIsAlreadyInUse() throws Exception {
     group.storage.disk.devices().create("/other", 2 * SIZE).close();
     ProtectionRecord other =
-        new ProtectionRecord(
-            1, "vol1", VolumeKind.PLAIN, 2 * SIZE, "/other", "s0", List.of("a0"), "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol1")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(2 * SIZE)
+            .device("/other")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
     group.storage.service.answer(
         WORKER, new Command.Start("add/vol1", "vol1", 1, TwinGroup.add(other)));
     Command watch = new Command.Watch("add/vol1", "vol1");
@@ -273,8 +294,16 @@ class OneUserOfEachPathTest {
 
   private static ProtectionRecord plain(long version, SourceIdentity source) {
     ProtectionRecord before =
-        new ProtectionRecord(
-            version - 1, "vol0", VolumeKind.PLAIN, SIZE, SOURCE, "s0", List.of("a0"), "a0");
+        ProtectionRecord.builder()
+            .version(version - 1)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(SIZE)
+            .device(SOURCE)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
     return before.withSource(SOURCE, source);
   }
 }

@@ -7,7 +7,7 @@ import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.util.function.Consumer;
 
-/** A server's end of a conversation, whose messages a test gets before they are sent. */
+/** A server's end of a conversation; a test sees each message before it is sent. */
 record OverheardChannel(Channel channel, Consumer<Message> heard) implements Channel {
   @Override
   public Peer peer() {

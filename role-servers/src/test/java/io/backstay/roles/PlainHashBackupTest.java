@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.images.OldSidecars;
+import io.backstay.archive.images.OldSidecars;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -14,6 +14,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Brief;
 import io.backstay.twin.Extra;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Points of a plain volume that contain only the differences from the last one (rule H6). */
+/** Points of a plain volume that contain only the differences from the previous point (rule H6). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class PlainHashBackupTest {
   private static final int BYTES = 6 * MIB + 8192 + 512;
@@ -158,7 +159,7 @@ class PlainHashBackupTest {
   }
 
   @Test
-  void onlyWhatDiffersTravelsAndEachPointIsWhatTheSourceWas() throws Exception {
+  void onlyDifferencesAreSentAndEachPointMatchesTheSource() throws Exception {
     begin();
     change(MIB + 4096, 4096);
     put(3 * MIB, new byte[MIB]);
@@ -182,9 +183,9 @@ class PlainHashBackupTest {
     assertPoints(group.archive, 0L, 1L, 2L, 3L, 4L, 5L);
   }
 
-  /** Rule G8: the former format of checksums stays usable. */
+  /** Rule G8: the previous checksum format remains usable. */
   @Test
-  void anImageWithChecksumsOfVersion1IsComparedAndAppliedTo() throws Exception {
+  void anImageWithVersion1ChecksumsSupportsCompareAndApply() throws Exception {
     begin();
     OldSidecars.downgrade(group.archive.disk.directory("/state/volumes/vol0"), "image-000000.sums");
     change(2 * MIB + BLOCK, 4096);
@@ -203,7 +204,7 @@ class PlainHashBackupTest {
 
   /** The stored hashes of the image are enough (rule H4). */
   @Test
-  void nothingOfAnImageIsReadWhereNothingDiffers() throws Exception {
+  void theImageIsNotReadWhereNothingDiffers() throws Exception {
     begin();
     List<String> reads = Collections.synchronizedList(new ArrayList<>());
     group.archive.disk.beforeEachOperation(operation -> {
@@ -213,9 +214,9 @@ class PlainHashBackupTest {
     assertThat(reads).isEmpty();
   }
 
-  /** Rule H4: only the different blocks of 64 KiB are sent. */
+  /** Rule H4: only the 64 KiB blocks that differ are sent. */
   @Test
-  void aFewBytesEverywhereAreAFewBlocks() throws Exception {
+  void scatteredSmallChangesSendOnlyAFewBlocks() throws Exception {
     begin();
     for (int pass = 0; pass < 2; pass++) {
       for (int i = 0; i < 6; i++) change(i * MIB + 3 * BLOCK + pass * 8192, 4096);
@@ -228,7 +229,7 @@ class PlainHashBackupTest {
 
   /** Rule H4: the hash of the range distinguishes them. */
   @Test
-  void differentBlocksOfOneChecksumAreNotTakenForTheSame() throws Exception {
+  void differentBlocksWithTheSameChecksumAreNotConfused() throws Exception {
     begin();
     change(0, 6 * BLOCK);
     hash();
@@ -244,9 +245,9 @@ class PlainHashBackupTest {
     assertPoints(group.archive, 0L, 1L, 2L);
   }
 
-  /** A bitmap would leave out the damaged range, because the guest did not write it (rule V3). */
+  /** A bitmap would skip the damaged range, because the guest did not write it (rule V3). */
   @Test
-  void aBitmapIsNotUsedWhileStoredDataAreDamaged() throws Exception {
+  void aBitmapIsNotUsedWhileStoredDataIsDamaged() throws Exception {
     begin();
     group.storage.disk.reportChanges(offset -> offset < MIB ? offset : BYTES);
     change(0, 4096);
@@ -262,13 +263,13 @@ class PlainHashBackupTest {
     done(group.archive, "verify", new Work.Verify(second.gid(), 0));
   }
 
-  /** The bitmap begins at the last backup, which went to another archive (rule V3). */
+  /** The bitmap starts at the last backup, which went to another archive (rule V3). */
   @Test
   void aBitmapIsNotUsedForAnArchiveWithAnOlderPoint() throws Exception {
     beginAtTwoArchives();
     group.otherArchive.disk.directory("/restore").list();
     long shared = full();
-    done(group.archive, "replicate", new Work.Replicate("a1", 0));
+    done(group.archive, "replicate", Brief.replicate("a1", 0));
     change(MIB, 4096);
     hash();
     group.storage.disk.reportChanges(_ -> BYTES);
@@ -278,7 +279,7 @@ class PlainHashBackupTest {
 
   /** Rule L10. */
   @Test
-  void aSourceThatIsWrittenToMeanwhileMakesNoPoint() throws Exception {
+  void aSourceWrittenDuringTheBackupCreatesNoPoint() throws Exception {
     begin();
     change(MIB, 4096);
     boolean[] written = new boolean[1];
@@ -299,7 +300,7 @@ class PlainHashBackupTest {
   }
 
   @Test
-  void anApplyAndADeletionLeaveTheOtherPointsAsTheyAre() throws Exception {
+  void anApplyAndADeletionLeaveTheOtherPointsUnchanged() throws Exception {
     begin();
     for (int i = 0; i < 4; i++) {
       change(i * MIB, 8192);
@@ -319,9 +320,9 @@ class PlainHashBackupTest {
     assertPoints(group.archive, 1L, 2L, 4L, 5L);
   }
 
-  /** Diffs between the points that stay are merged, and unneeded images are deleted. */
+  /** Diffs between the points that are kept are merged, and unneeded images are deleted. */
   @Test
-  void aPolicyThinsThem() throws Exception {
+  void aPolicyThinsOutThePoints() throws Exception {
     begin();
     for (int i = 0; i < 3; i++) {
       change(i * MIB, 8192);
@@ -335,7 +336,7 @@ class PlainHashBackupTest {
     RetentionPolicy lastTwo = new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
     done(group.archive, "set", TwinGroup.setRetention(lastTwo, "set"));
     done(group.archive, "retain", new Work.Retain());
-    // The first point of its day, the one with the image of the last two, and the last two.
+    // The day's first point, the point whose image the last two need, and the last two.
     assertPoints(group.archive, 0L, 4L, 6L, 7L);
   }
 
@@ -346,15 +347,23 @@ class PlainHashBackupTest {
     group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES).close();
     change(0, MIB);
     ProtectionRecord record =
-        new ProtectionRecord(
-            1, "vol0", VolumeKind.PLAIN, BYTES, TwinGroup.SOURCE, "s0", List.of("a0", "a1"), "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(BYTES)
+            .device(TwinGroup.SOURCE)
+            .storage("s0")
+            .archives(List.of("a0", "a1"))
+            .primary("a0")
+            .build();
     for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
       done(server, "add", TwinGroup.add(record));
   }
 
   /** Rule H6: archives do not ask each other, but no two of them issue the same gid. */
   @Test
-  void archivesThatAreBackedUpToOneByOneUseNoGidTwice() throws Exception {
+  void separateBackupsToSeveralArchivesNeverReuseAGid() throws Exception {
     beginAtTwoArchives();
     Set<Long> gids = new HashSet<>();
     for (int i = 0; i < 2; i++) {
@@ -370,16 +379,16 @@ class PlainHashBackupTest {
 
   /** As after a forced change of the primary archive (rules J4, R6): no archive loses a point. */
   @Test
-  void twoArchivesThatWentOnAloneKeepThePointsOfBoth() throws Exception {
+  void twoArchivesThatDivergedKeepThePointsOfBoth() throws Exception {
     beginAtTwoArchives();
     long shared = full();
-    done(group.archive, "replicate", new Work.Replicate("a1", 0));
+    done(group.archive, "replicate", Brief.replicate("a1", 0));
     change(MIB, 4096);
     long former = hash();
     change(2 * MIB, 4096);
     Work other = new Work.HashBackup("a1", group.otherArchive.address, 0);
     long newer = kept(sent("a1", other));
-    done(group.otherArchive, "replicate", new Work.Replicate("a0", 0));
+    done(group.otherArchive, "replicate", Brief.replicate("a0", 0));
     assertPoints(group.archive, shared, former, newer);
     change(3 * MIB, 4096);
     long newest = hash();
@@ -394,13 +403,21 @@ class PlainHashBackupTest {
 
   /** A gid means the same point at each archive. */
   @Test
-  void anotherArchiveGetsThemAsTheyAre() throws Exception {
+  void pointsAreReplicatedUnchanged() throws Exception {
     begin();
     group.otherArchive.disk.directory("/restore").list();
     group.otherArchive.start();
     ProtectionRecord record =
-        new ProtectionRecord(
-                2, "vol0", VolumeKind.PLAIN, BYTES, TwinGroup.SOURCE, "s0", List.of("a0"), "a0")
+        ProtectionRecord.builder()
+            .version(2)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(BYTES)
+            .device(TwinGroup.SOURCE)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build()
             .withReplica("a1");
     done(group.storage, "set", new Work.SetVolume(TwinGroup.signed(record)));
     done(group.archive, "set", new Work.SetVolume(TwinGroup.signed(record)));
@@ -425,8 +442,7 @@ class PlainHashBackupTest {
   }
 
   private void replicate(WorkResult.Way way, Long... gids) throws Exception {
-    var done =
-        (WorkResult.Replicated) done(group.archive, "replicate", new Work.Replicate("a1", 0));
+    var done = (WorkResult.Replicated) done(group.archive, "replicate", Brief.replicate("a1", 0));
     assertThat(done.way()).isEqualTo(way);
     assertPoints(group.otherArchive, gids);
   }

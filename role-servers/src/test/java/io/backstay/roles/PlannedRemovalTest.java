@@ -118,7 +118,7 @@ class PlannedRemovalTest {
 
   /** Rule X10. */
   @Test
-  void anApplyThatWouldBeRefusedIsRefusedAlreadyInItsPlan() throws Exception {
+  void anApplyThatWouldBeRefusedIsAlreadyRefusedInItsPlan() throws Exception {
     group.archive.service.answer(
         WORKER, new Command.TakeHold("export/1", "vol0", plain.get(0), Duration.ofHours(1)));
     assertThatThrownBy(() -> plan(new Work.Apply(plain.get(2), Optional.empty())))

@@ -42,7 +42,7 @@ class PointsAndTargetsTest {
   }
 
   @Test
-  void aTargetThatHoldsSomethingIsRefusedRuleK6() throws Exception {
+  void aNonEmptyTargetIsRefusedRuleK6() throws Exception {
     group.backUp("r1/backup", 2);
     group.restored("r2/restore", 0, "/restore/a");
     group.archive.start("r3/restore", 0, restore(0, "/restore/a"));
@@ -54,7 +54,7 @@ class PointsAndTargetsTest {
    * Rule U5: another user who created the file, even an empty one, could read the restored data.
    */
   @Test
-  void aTemporaryFileOfSomebodyElseIsNotUsed() throws Exception {
+  void aForeignTemporaryFileIsNotUsed() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.disk.devices().create("/restore/a.partial", 0).close();
     group.archive.start("r2/restore", 0, restore(0, "/restore/a"));
@@ -65,7 +65,7 @@ class PointsAndTargetsTest {
 
   /** Rule K6: the answer is the same as that of the restore, and nothing is written. */
   @Test
-  void whatARestoreWouldFindIsToldWithoutOne() throws Exception {
+  void aTargetCanBeExaminedWithoutARestore() throws Exception {
     group.backUp("r1/backup", 2);
     assertThat(examined("/restore/a", SIZE).kind()).isEqualTo(DeviceFacts.Kind.ABSENT);
     assertThat(group.archive.disk.directory("/restore").list()).isEmpty();
@@ -86,9 +86,9 @@ class PointsAndTargetsTest {
     return ((Reply.DeviceFound) group.archive.service.answer(WORKER, examine)).facts();
   }
 
-  /** Once, this was repeated for ever. */
+  /** Regression test: this was retried forever. */
   @Test
-  void aTargetInADirectoryThatIsNotThereIsRefusedAtOnce() throws Exception {
+  void aTargetInAMissingDirectoryIsRefusedImmediately() throws Exception {
     group.backUp("r1/backup", 2);
     group.archive.start("r2/restore", 0, restore(0, "/restore/no/such/a"));
     assertThat(TwinGroup.refusal(group.archive.await("r2/restore")))
@@ -96,7 +96,7 @@ class PointsAndTargetsTest {
   }
 
   @Test
-  void aRestoreGoesOnOnlyOntoTheFileThatItBeganRuleK6() throws Exception {
+  void aRestoreResumesOnlyOnTheFileThatItStartedRuleK6() throws Exception {
     group.backUp("r1/backup", 2);
     Work slow =
         new Work.Restore(
@@ -119,7 +119,7 @@ class PointsAndTargetsTest {
   }
 
   @Test
-  void aRestoreThatWasKilledGoesOnWhereItsTargetIsDurable() throws Exception {
+  void aKilledRestoreResumesFromTheDurablePartOfItsTarget() throws Exception {
     group.backUp("r1/backup", 2);
     Work slow =
         new Work.Restore(
@@ -141,9 +141,11 @@ class PointsAndTargetsTest {
     assertThat(read(group.archive.disk, "/restore/a")).isEqualTo(content);
   }
 
-  /** Another run with the same point and path. Until then, the target has a temporary name. */
+  /**
+   * A second run uses the same point and path. Until it finishes, the target has a temporary name.
+   */
   @Test
-  void aRestoreThatWasCancelledGoesOnWhenItIsGivenAgain() throws Exception {
+  void aCancelledRestoreResumesWhenItIsRepeated() throws Exception {
     group.backUp("r1/backup", 2);
     Work slow =
         new Work.Restore(
@@ -168,7 +170,7 @@ class PointsAndTargetsTest {
 
   /** Rules K5 and U2. */
   @Test
-  void outsideOfTheRestoreRootsARestoreWaitsForAnOperator() throws Exception {
+  void aRestoreOutsideTheRestoreRootsWaitsForAnOperator() throws Exception {
     group.backUp("r1/backup", 2);
     RequestingRun run = new RequestingRun("restore/vol0/etc/a", "r2");
     group.archive.start("r2/restore", 0, restore(0, "/etc/a"), run);
@@ -238,7 +240,7 @@ class PointsAndTargetsTest {
   }
 
   @Test
-  void aHeldPointIsNotDeletedAndTheNewestNeverRuleX10() throws Exception {
+  void neitherAHeldPointNorTheNewestIsDeletedRuleX10() throws Exception {
     group.backUp("r1/backup", 2);
     group.backUp("r2/backup", 3);
     group.archive.service.answer(WORKER, new Command.TakeHold("h", "vol0", 0, Duration.ofHours(1)));
@@ -266,7 +268,7 @@ class PointsAndTargetsTest {
   }
 
   @Test
-  void clearingNeedsAGrantAndGidsGoOnAfterwardsRuleL10() throws Exception {
+  void clearingNeedsAGrantAndGidsKeepIncreasingAfterwardsRuleL10() throws Exception {
     group.backUp("r1/backup", 2);
     assertThatThrownBy(
             () -> group.archive.start("r2/clear", 3, new Work.ClearVolume(Optional.empty())))

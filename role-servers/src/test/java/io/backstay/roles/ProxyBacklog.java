@@ -4,7 +4,6 @@ import io.backstay.chain.Snap;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Session;
 import io.backstay.model.Shipping;
@@ -16,6 +15,7 @@ import io.backstay.seam.Time;
 import io.backstay.server.RoleParts;
 import io.backstay.server.ServerConfig;
 import io.backstay.space.ReservedDirectory;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.volume.Ledger;
 import io.backstay.volume.VolumeStore;
@@ -48,7 +48,7 @@ import java.util.function.ToIntFunction;
  * two archives only check the bytes and remember which diffs they have. a0 already has all diffs
  * and acknowledges them, the proxy restarts, and then a1 returns and receives them.
  *
- * <p>Arguments: an empty directory, the number of volumes, and the number of diffs of each.
+ * <p>Arguments: an empty directory, the number of volumes, and the number of diffs per volume.
  */
 final class ProxyBacklog {
   private static final Session SESSION = new Session(1, new SessionUuid(1, 2), Optional.of(0L), 0);
@@ -94,17 +94,18 @@ final class ProxyBacklog {
 
   private void generate(String volume, int diffs) throws IOException {
     ProtectionRecord record =
-        new ProtectionRecord(
-            1,
-            volume,
-            VolumeKind.LOGGED,
-            1L << 30,
-            "/data",
-            "s0",
-            ARCHIVES,
-            "a0",
-            Optional.of(new LogPlan("/log", 32 * TwinGroup.MIB, TwinGroup.MIB)),
-            Optional.of(Shipping.by(List.of("p0"))));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(volume)
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(1L << 30)
+            .device("/data")
+            .storage("s0")
+            .archives(ARCHIVES)
+            .primary("a0")
+            .log(Optional.of(Brief.logPlan("/log", 32 * TwinGroup.MIB, TwinGroup.MIB)))
+            .shipping(Optional.of(Shipping.by(List.of("p0"))))
+            .build();
     ProxyVolume known =
         new ProxyVolume(
             volume,
@@ -144,7 +145,7 @@ final class ProxyBacklog {
 
   private static Cut cut(long gid) {
     Instant time = Instant.parse("2026-01-01T00:00:00Z").plusSeconds(5 * gid);
-    return new Cut(1, 10 * gid, gid, time, Optional.empty(), false, Optional.empty());
+    return Brief.cut(1, 10 * gid, gid, time, Optional.empty(), false, Optional.empty());
   }
 
   private void startProxy() throws IOException {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Extra
 class ProxyBacklogTest {
-  /** Rule G1. The heap is a quarter of a server's, and too small for an object for each diff. */
+  /** Rule G1. The heap is a quarter of a server's, and too small to hold one object per diff. */
   @Test
   @Timeout(900)
   void aBacklogOfThreeDaysSurvivesARestartAndDrainsInASmallHeap(@TempDir Path directory)

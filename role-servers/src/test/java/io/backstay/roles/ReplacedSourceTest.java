@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A plain volume is restored in place, even to another file than before (rules P12, K10). */
+/** A plain volume is restored in place, even to a different file (rules P12, K10). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ReplacedSourceTest {
   private static final int BYTES = 3 * MIB + 512;
@@ -86,7 +86,7 @@ class ReplacedSourceTest {
   /** A plain volume has no log with the writes since the last backup. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void whatWasThereBeforeIsKeptBesideIt(boolean reflinks) throws Exception {
+  void thePreviousContentIsKeptInACopy(boolean reflinks) throws Exception {
     group.storage.disk.canFreeze(reflinks);
     byte[] mistake = group.rewriteSource(BYTES, 2);
     WorkResult.SourceRestored first = restored();
@@ -98,7 +98,7 @@ class ReplacedSourceTest {
   }
 
   @Test
-  void aCopyNeedsRoomAndSomebodyWhoWantsIt() throws Exception {
+  void noCopyIsMadeIfItIsUnwantedOrDoesNotFit() throws Exception {
     group.storage.disk.canFreeze(false);
     discard = true;
     assertThat(restored().copy()).isEmpty();
@@ -108,9 +108,9 @@ class ReplacedSourceTest {
     assertThat(restored().copy()).as("5 % of the file system stay free").isEmpty();
   }
 
-  /** Such as a virtual machine, which has its own kind of lock or none at all. */
+  /** For example a virtual machine, which uses its own kind of lock or none at all. */
   @Test
-  void aDiskThatAnotherProgramWritesIsBackedUpAndNotRestored() throws Exception {
+  void aDiskThatAnotherProgramWritesIsBackedUpButNotRestored() throws Exception {
     byte[] now = group.rewriteSource(BYTES, 2);
     try (BlockDevice _ =
         group.storage.disk.mount("qemu").devices().openWritable(TwinGroup.SOURCE)) {
@@ -126,7 +126,7 @@ class ReplacedSourceTest {
 
   /** There is no backup until the volume's record names the new file. */
   @Test
-  void aDeletedFileIsMadeAgain() throws Exception {
+  void aDeletedFileIsRecreated() throws Exception {
     group.storage.disk.devices().delete(TwinGroup.SOURCE);
     SourceIdentity source = restored().source().orElseThrow();
     assertThatThrownBy(() -> group.backUp("run/early", runs++))
@@ -138,7 +138,7 @@ class ReplacedSourceTest {
   }
 
   @Test
-  void theDataOfSomebodyElseAreNotOverwritten() throws Exception {
+  void foreignDataIsNotOverwritten() throws Exception {
     group.storage.disk.devices().delete(TwinGroup.SOURCE);
     try (BlockDevice other = group.storage.disk.devices().create(TwinGroup.SOURCE, BYTES)) {
       other.write(0, BufferPool.aligned(4096).put(7, (byte) 1).limit(4096));
@@ -151,7 +151,7 @@ class ReplacedSourceTest {
 
   /** The volume has grown since the point was made. */
   @Test
-  void whatIsBehindThePointIsZero() throws Exception {
+  void bytesPastTheEndOfThePointAreZero() throws Exception {
     int more = 5 * MIB;
     group.storage.disk.devices().delete(TwinGroup.SOURCE);
     group.storage.disk.devices().create(TwinGroup.SOURCE, more).close();

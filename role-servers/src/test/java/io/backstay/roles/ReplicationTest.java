@@ -14,6 +14,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.model.WorkResult.Way;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Brief;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
@@ -47,7 +48,7 @@ class ReplicationTest extends TwoArchives {
 
   /** Rule R2. */
   @Test
-  void onlyTheNewestPointIsSentWhereThatIsWanted() throws Exception {
+  void onlyTheNewestPointIsSentOnRequest() throws Exception {
     begin();
     replicated(true);
     assertThat(gids(replicas())).containsExactly(source.newest());
@@ -58,7 +59,7 @@ class ReplicationTest extends TwoArchives {
 
   /** The point from which the next replication continues is protected (rule R3). */
   @Test
-  void whatBothHaveIsHeldAtTheFirstArchive() throws Exception {
+  void theCommonPointIsHeldAtTheFirstArchive() throws Exception {
     begin();
     replicated();
     snapshots(2);
@@ -93,7 +94,7 @@ class ReplicationTest extends TwoArchives {
 
   /** Rule R5. */
   @Test
-  void aSynchronousArchiveGetsWhatComesByTheLog() throws Exception {
+  void aSynchronousArchiveGetsChangesThroughTheLog() throws Exception {
     begin();
     synchronize();
     snapshots(3);
@@ -102,9 +103,9 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
-  /** Rule R5: the run that wrote the record may have ended before it told any server. */
+  /** Rule R5: the run that wrote the record may have ended before it notified any server. */
   @Test
-  void theStorageLearnsFromTheCatalogWhoGetsTheLog() throws Exception {
+  void theStorageLearnsFromTheCatalogWhichArchivesGetTheLog() throws Exception {
     begin();
     replicated();
     record = record.withArchive("a1");
@@ -117,7 +118,7 @@ class ReplicationTest extends TwoArchives {
 
   /** Rule R5: even if the archive is dead, which is a reason to stop sending to it. */
   @Test
-  void noDiffWaitsForAnArchiveThatGetsTheLogNoMore() throws Exception {
+  void noDiffWaitsForAnArchiveThatNoLongerGetsTheLog() throws Exception {
     begin();
     synchronize();
     group.otherArchive.die();
@@ -131,7 +132,7 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
-  /** Rule R9: an archive that never comes back or is switched off. */
+  /** Rule R9: an archive that never returns or is switched off. */
   @Test
   void noDiffWaitsForAnArchiveThatHasLeftTheVolume() throws Exception {
     begin();
@@ -146,13 +147,13 @@ class ReplicationTest extends TwoArchives {
 
   /** Rule R4: one dead archive does not affect the others. */
   @Test
-  void aDeadArchiveFillsNoSpoolAndIsBroughtUpToDateWhenItIsBack() throws Exception {
+  void aDeadArchiveFillsNoSpoolAndCatchesUpWhenItReturns() throws Exception {
     begin();
     synchronize();
     group.otherArchive.die();
     snapshots(2);
     assertThat(spooled()).isPositive();
-    // Half of the data that are written.
+    // Half of the data that is written.
     group.proxy.disk.capacity(3 * MIB);
     for (int i = 0; i < 6; i++) {
       source.putRandom(0, MIB);
@@ -166,9 +167,9 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
-  /** Rules R4 and G10. Once, only 200 diffs were released every 7 days. */
+  /** Rules R4 and G10. Regression test: only 200 diffs were released every 7 days. */
   @Test
-  void afterSevenDaysTheWholeBacklogOfADeadArchiveIsReleased() throws Exception {
+  void theWholeBacklogOfADeadArchiveIsReleasedAfterSevenDays() throws Exception {
     begin();
     synchronize();
     group.otherArchive.die();
@@ -190,27 +191,27 @@ class ReplicationTest extends TwoArchives {
   }
 
   /**
-   * The later one ends the transfer of the earlier one, which then continues at the same position.
+   * The later replication interrupts the earlier one's transfer, which then resumes at the same
+   * position.
    */
   @Test
-  void twoReplicationsToOneArchiveAtOnceEndBoth() throws Exception {
+  void twoConcurrentReplicationsToOneArchiveBothFinish() throws Exception {
     begin();
-    for (String one : List.of("one", "two"))
-      group.archive.start(one, 0, new Work.Replicate("a1", 0));
+    for (String one : List.of("one", "two")) group.archive.start(one, 0, Brief.replicate("a1", 0));
     for (String one : List.of("one", "two"))
       assertThat(group.archive.await(one).state()).isEqualTo(OperationReport.State.DONE);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
     assertReplicasAreRight();
   }
 
-  /** For example by a backup of its own. It can never get the older point then. */
+  /** For example from a backup of its own. It can then never receive the older point. */
   @Test
   void aReplicationIsDoneIfTheOtherArchiveGotALaterPointMeanwhile() throws Exception {
     begin();
     goBy(record.withArchive("a1"));
     group.otherArchive.die();
     long wanted = source.newest();
-    group.archive.start("early", 0, new Work.Replicate("a1", 0));
+    group.archive.start("early", 0, Brief.replicate("a1", 0));
     snapshots(1);
     group.archive.die();
     group.otherArchive.start();
@@ -228,7 +229,7 @@ class ReplicationTest extends TwoArchives {
 
   /** Rule L9: all archives get the new size first. */
   @Test
-  void aVolumeThatGrewSinceIsReplicatedByDiffs() throws Exception {
+  void aVolumeThatHasGrownIsReplicatedByDiffs() throws Exception {
     begin();
     replicated();
     int larger = BYTES + 4 * MIB;
@@ -243,9 +244,9 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
-  /** Rule R2: a disk that was brought to the other archive already has most of the volume. */
+  /** Rule R2: a seed disk shipped to the other archive already holds most of the volume. */
   @Test
-  void whatASeedHasIsNotSent() throws Exception {
+  void dataInTheSeedIsNotSent() throws Exception {
     begin();
     byte[] older = source.model.clone();
     source.putRandom(3 * MIB, MIB);
@@ -263,7 +264,7 @@ class ReplicationTest extends TwoArchives {
   }
 
   @Test
-  void aSeedThatIsNotThereIsRefused() throws Exception {
+  void aMissingSeedIsRefused() throws Exception {
     begin();
     Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/none"), false);
     group.archive.start("run/seeded", 0, seeded);
@@ -272,7 +273,7 @@ class ReplicationTest extends TwoArchives {
     assertThat(replicas()).isEmpty();
   }
 
-  /** Rule U2: whoever can start runs cannot make a server read other files. */
+  /** Rule U2: being able to start runs is not enough to make a server read other files. */
   @Test
   void aSeedIsReadOnlyAfterAnOperatorHasApprovedIt() throws Exception {
     begin();
@@ -305,12 +306,12 @@ class ReplicationTest extends TwoArchives {
 
   /** The common points are gone at the first archive, so the differences are sent. */
   @Test
-  void aReplicaThatWasAwayForLongerThanPointsAreKeptGetsWhatDiffers() throws Exception {
+  void aReplicaThatWasDownLongerThanTheRetentionGetsTheDifferences() throws Exception {
     begin();
     replicated();
     snapshots(2);
     long newest = source.newest();
-    // The hold of the last replication would prevent it for some days.
+    // The last replication's hold would block the apply for several days.
     group.archive.service.answer(TwinGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
     done(group.archive, apply(newest), 9);
     assertThat(replicated().way()).isEqualTo(Way.BRIDGE);
@@ -321,11 +322,11 @@ class ReplicationTest extends TwoArchives {
     assertReplicasAreRight();
   }
 
-  /** Both succeed, and neither of them ends the other one's transfer. */
+  /** Both succeed, and neither aborts the other's transfer. */
   @Test
-  void twoReplicationsAtOnceAreOneAfterTheOther() throws Exception {
+  void twoConcurrentReplicationsAreSerialized() throws Exception {
     begin();
-    Work replicate = new Work.Replicate("a1", 0);
+    Work replicate = Brief.replicate("a1", 0);
     for (String operation : List.of("one", "other")) group.archive.start(operation, 0, replicate);
     for (String operation : List.of("one", "other"))
       assertThat(group.archive.await(operation).state()).isEqualTo(OperationReport.State.DONE);
@@ -337,7 +338,7 @@ class ReplicationTest extends TwoArchives {
    * Only the first point after the gap is compared. Those before and after it are sent as diffs.
    */
   @Test
-  void aGapThatAFullBackupMendedIsComparedOnce() throws Exception {
+  void aGapClosedByAFullBackupIsComparedOnce() throws Exception {
     begin();
     replicated();
     snapshots(3);
@@ -375,11 +376,11 @@ class ReplicationTest extends TwoArchives {
   }
 
   /**
-   * Its image waits for the log, so earlier diffs are useless and give no points there. Each
+   * Its image is waiting for the log, so earlier diffs are useless and create no points there. Each
    * compared point costs a read of the whole volume.
    */
   @Test
-  void anArchiveThatMakesNothingOfDiffsGetsTheNewestPointSoon() throws Exception {
+  void anArchiveThatCannotUseDiffsSoonGetsTheNewestPoint() throws Exception {
     begin();
     goBy(record.withArchive("a1"));
     snapshots(10);

@@ -40,22 +40,31 @@ class ResizeTest {
   }
 
   private static ProtectionRecord plain(long version, long bytes) {
-    return new ProtectionRecord(
-        version, "vol0", VolumeKind.PLAIN, bytes, SOURCE, "s0", List.of("a0"), "a0");
+    return ProtectionRecord.builder()
+        .version(version)
+        .volume("vol0")
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(bytes)
+        .device(SOURCE)
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .build();
   }
 
   private ProtectionRecord logged(long version, long bytes) throws Exception {
     Reply.OwnPlace own = group.ownPlace();
-    return new ProtectionRecord(
-        version,
-        "vol0",
-        VolumeKind.LOGGED,
-        bytes,
-        own.data(),
-        "s0",
-        List.of("a0"),
-        "a0",
-        Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)));
+    return ProtectionRecord.builder()
+        .version(version)
+        .volume("vol0")
+        .kind(VolumeKind.LOGGED)
+        .sizeBytes(bytes)
+        .device(own.data())
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .log(Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+        .build();
   }
 
   private void resized(TwinGroup.Server server, String run, long epoch, ProtectionRecord to)
@@ -90,7 +99,7 @@ class ResizeTest {
 
   /** Rule L9: a restore to gid g has the size of g. */
   @Test
-  void eachPointOfAPlainVolumeHasTheSizeOfItsDayBeforeAndAfterAndInBetween() throws Exception {
+  void eachPointOfAPlainVolumeKeepsTheSizeItHadAcrossResizes() throws Exception {
     byte[] small = group.addVolume(2 * MIB, 1);
     group.backUp("r1/backup", 2);
     lengthenSource(3 * MIB);
@@ -108,9 +117,9 @@ class ResizeTest {
     assertThat(group.restored("r7/restore", 1, "/restore/1")).isEqualTo(large);
   }
 
-  /** Rule L9: the reason why the archives are first. */
+  /** Rule L9: this is why the archives are resized first. */
   @Test
-  void anArchiveThatDoesNotKnowTheNewSizeTakesNoImageOfIt() throws Exception {
+  void anArchiveThatDoesNotKnowTheNewSizeRefusesTheLargerImage() throws Exception {
     group.addVolume(2 * MIB, 1);
     lengthenSource(3 * MIB);
     resized(group.storage, "r1", 2, plain(2, 3 * MIB));
@@ -123,7 +132,7 @@ class ResizeTest {
   }
 
   @Test
-  void aPlainVolumeIsAsLargeAsItsSourceAtMost() throws Exception {
+  void aPlainVolumeIsNeverLargerThanItsSource() throws Exception {
     group.addVolume(2 * MIB, 1);
     assertThat(refusal(group.storage, "r1/x", 2, plain(2, 3 * MIB)))
         .isEqualTo(RefusalCode.TOO_SMALL);
@@ -131,7 +140,7 @@ class ResizeTest {
   }
 
   @Test
-  void neitherShrinksNorTakesAnOlderRecordOrThatOfAnotherVolume() throws Exception {
+  void aResizeRefusesShrinkingAndOlderOrForeignRecords() throws Exception {
     group.addVolume(2 * MIB, 1);
     group.backUp("r1/backup", 2);
     for (TwinGroup.Server server : List.of(group.storage, group.archive)) {
@@ -140,15 +149,23 @@ class ResizeTest {
       assertThat(refusal(server, "r4/x", 5, plain(2, 2 * MIB)))
           .isEqualTo(RefusalCode.VERSION_CONFLICT);
       ProtectionRecord other =
-          new ProtectionRecord(
-              4, "vol9", VolumeKind.PLAIN, 2 * MIB, SOURCE, "s0", List.of("a0"), "a0");
+          ProtectionRecord.builder()
+              .version(4)
+              .volume("vol9")
+              .kind(VolumeKind.PLAIN)
+              .sizeBytes(2 * MIB)
+              .device(SOURCE)
+              .storage("s0")
+              .archives(List.of("a0"))
+              .primary("a0")
+              .build();
       assertThat(refusal(server, "r5/x", 5, other)).isEqualTo(RefusalCode.VERSION_CONFLICT);
     }
   }
 
   /** Rules L9 and K2: the archives may return to the storage's size if the storage did not grow. */
   @Test
-  void whatOnlyTheArchiveTookCanBeTakenBack() throws Exception {
+  void aResizeAppliedOnlyAtTheArchiveCanBeRolledBack() throws Exception {
     group.addVolume(2 * MIB, 1);
     group.backUp("r1/backup", 2);
     resized(group.archive, "r2", 3, plain(2, 9 * MIB));
@@ -158,11 +175,9 @@ class ResizeTest {
     assertThat(refusal(group.archive, "r5/x", 4, plain(4, 3 * MIB))).isEqualTo(RefusalCode.FENCED);
   }
 
-  /**
-   * When the storage gets the answer, the transfer must not be in the way of the next operation.
-   */
+  /** Once the storage has the answer, the transfer must not block the next operation. */
   @Test
-  void anArchiveThatSaysThatItHasAnImageTakesTheNextOperation() throws Exception {
+  void anArchiveAcceptsTheNextOperationAsSoonAsItCommitsAnImage() throws Exception {
     group.addVolume(2 * MIB, 1);
     AtomicReference<RefusedException> refused = new AtomicReference<>();
     group.archive.saying =
@@ -190,7 +205,7 @@ class ResizeTest {
 
   /** Rule L9. */
   @Test
-  void aLoggedVolumeWhoseFileIsTheStoragesGrowsWhileItIsServed() throws Exception {
+  void aLoggedVolumeWithAStorageOwnedFileGrowsWhileItIsServed() throws Exception {
     addLogged();
     resized(group.storage, "r1", 2, logged(2, 3 * MIB));
     assertThat(facts(group.storage).sizeBytes()).isEqualTo(3 * MIB);
@@ -204,7 +219,7 @@ class ResizeTest {
 
   /** Rules L9 and K3. */
   @Test
-  void aStorageThatDiesWhileAVolumeGrowsFinishesIt() throws Exception {
+  void aStorageThatCrashesDuringAResizeFinishesIt() throws Exception {
     addLogged();
     AtomicBoolean died = new AtomicBoolean();
     group.storage.disk.beforeEachOperation(operation -> {

@@ -67,7 +67,7 @@ class RestoreDrillTest {
   }
 
   @Test
-  void anArchiveThatDiesMeanwhileBeginsAgainAndLeavesNothing() throws Exception {
+  void anArchiveThatCrashesDuringADrillRestartsItAndLeavesNothingBehind() throws Exception {
     CountDownLatch written = new CountDownLatch(3);
     CountDownLatch dead = new CountDownLatch(1);
     group.archive.disk.beforeEachOperation(operation -> {
@@ -101,7 +101,7 @@ class RestoreDrillTest {
   }
 
   @Test
-  void anArchiveWithoutRoomRefuses() throws Exception {
+  void anArchiveWithoutSpaceRefuses() throws Exception {
     group.archive.disk.capacity(BYTES + TwinGroup.MIB);
     assertThat(TwinGroup.refusal(drill())).isEqualTo(RefusalCode.TOO_SMALL);
     assertNothingLeft();

@@ -59,7 +59,7 @@ class RetainTest {
   }
 
   @Test
-  void pointsOfALogAreFoldedTogetherAndThoseLeftAreRight() throws Exception {
+  void pointsOfALogAreMergedAndTheRemainingOnesAreCorrect() throws Exception {
     group = new TwinGroup(FasterTime.by(20));
     LoggedSource source = new LoggedSource(group, 8 * MIB);
     group.start();
@@ -92,7 +92,7 @@ class RetainTest {
     return group.decisions(reply);
   }
 
-  /** Rule T1: a lock cannot be ended by a grant, a later policy or a release. */
+  /** Rule T1: a lock cannot be lifted by a grant, a later policy or a release. */
   @Test
   void nothingRemovesALockedPoint() throws Exception {
     group = new TwinGroup(FasterTime.by(20));
@@ -142,7 +142,7 @@ class RetainTest {
   }
 
   @Test
-  void imagesOfAPlainVolumeGo() throws Exception {
+  void imagesOfAPlainVolumeAreRemoved() throws Exception {
     group = new TwinGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
@@ -163,7 +163,7 @@ class RetainTest {
     group.whenDestroying(_ -> new Reply.Refused(Refusal.of(RefusalCode.STARTING, "not yet")));
     group.archive.start("retain", 0, new Work.Retain());
     group.storage.start("run/due", 10, group.backup());
-    assertThat(group.storage.awaitWaiting("run/due")).endsWith("retain of vol0 has to end first");
+    assertThat(group.storage.awaitWaiting("run/due")).endsWith("retain of vol0 must finish first");
     assertThat(group.restored("restore", 1, "/restore/1")).isEqualTo(content);
     assertThatThrownBy(() -> group.archive.start("second", 0, new Work.Retain()))
         .isInstanceOfSatisfying(
@@ -199,9 +199,9 @@ class RetainTest {
         .containsExactly(ReportedProblem.Kind.DAMAGED);
   }
 
-  /** Rule U13: somebody may have meant another volume. */
+  /** Rule U13: the policy may have been meant for another volume. */
   @Test
-  void whatTheFormerPolicyKeepsStaysSomeDaysLonger() throws Exception {
+  void pointsKeptByThePreviousPolicyStayAFewDaysLonger() throws Exception {
     group = new TwinGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
@@ -210,14 +210,14 @@ class RetainTest {
     keepLastTwo();
     assertThat(planned())
         .allMatch(RemovalDecision::stays)
-        .anyMatch(fate -> fate.reasons().getFirst().startsWith("the policy before, until "));
+        .anyMatch(fate -> fate.reasons().getFirst().startsWith("the previous policy, until "));
     done("retain", new Work.Retain());
     assertThat(gids()).hasSize(5);
   }
 
   /** One policy for many volumes, which also applies to volumes that are added later. */
   @Test
-  void aVolumeWithoutAPolicyGoesByTheSharedOne() throws Exception {
+  void aVolumeWithoutAPolicyUsesTheSharedOne() throws Exception {
     group = new TwinGroup();
     group.start();
     group.addVolume(2 * MIB, 1);
@@ -258,7 +258,7 @@ class RetainTest {
   }
 
   @Test
-  void withoutASignedPolicyNothingGoes() throws Exception {
+  void nothingIsRemovedWithoutASignedPolicy() throws Exception {
     group = new TwinGroup();
     group.start();
     group.addVolume(2 * MIB, 1);

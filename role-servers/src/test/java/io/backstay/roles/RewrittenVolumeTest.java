@@ -3,8 +3,8 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.images.ArchiveVolume;
-import io.backstay.images.Image;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.Image;
 import io.backstay.model.Point;
 import io.backstay.seam.BlockDevice;
 import io.backstay.space.ReservedDirectory;
@@ -17,7 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Each full backup is compared with the point before, to notice an encrypted volume (rule U14). */
+/**
+ * Each full backup is compared with the previous point, to detect an encrypted volume (rule U14).
+ */
 @Timeout(60)
 class RewrittenVolumeTest {
   private static final int BYTES = 8 * MIB;
@@ -65,14 +67,14 @@ class RewrittenVolumeTest {
   }
 
   @Test
-  void mostOfItIsEncrypted() throws Exception {
+  void encryptionOfMostOfAVolumeIsDetected() throws Exception {
     Point before = group.points().getLast();
     backUp(encrypted(6 * MIB), 3);
     assertThat(newest().rewrittenSince()).contains(before.time());
   }
 
   @Test
-  void aSmallPartOrOtherTextIsEverydayUse() throws Exception {
+  void aSmallEncryptedPartOrNewTextIsNotFlagged() throws Exception {
     assertThat(newest().rewrittenSince()).isEmpty();
     backUp(encrypted(2 * MIB), 3);
     assertThat(newest().rewrittenSince()).isEmpty();

@@ -42,16 +42,17 @@ class ServingTest {
     Reply.OwnPlace own =
         (Reply.OwnPlace) group.storage.service.answer(OPERATOR, new Command.FindOwnPlace("vol0"));
     ProtectionRecord record =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            TwinGroup.MIB,
-            own.data(),
-            "s0",
-            List.of("a0"),
-            "a0",
-            Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(TwinGroup.MIB)
+            .device(own.data())
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(Optional.of(new LogPlan(own.log(), 16L << 20, 1 << 20, OnLogFull.BLOCK)))
+            .build();
     group.storage.start("add/s0", 1, TwinGroup.add(record));
     assertThat(group.storage.await("add/s0").state()).isEqualTo(OperationReport.State.DONE);
   }
@@ -76,7 +77,7 @@ class ServingTest {
   }
 
   @Test
-  void aVolumeThatWasStoppedStaysSoUntilItIsStarted() throws Exception {
+  void aStoppedVolumeStaysStoppedUntilItIsStarted() throws Exception {
     assertThat(volume().state()).isEqualTo("SYNC_READY");
     Reply.VolumeFacts stopped = one(ask(OPERATOR, new Command.StopVolume("vol0")));
     assertThat(stopped.state()).isEqualTo("STOPPED");
@@ -95,7 +96,7 @@ class ServingTest {
   }
 
   @Test
-  void aVolumeThatIsSlowToOpenIsNotReportedAsFine() throws Exception {
+  void aVolumeThatIsSlowToOpenIsNotReportedAsHealthy() throws Exception {
     String log = group.ownPlace().log();
     Semaphore slowDisk = new Semaphore(0);
     group.storage.die();
@@ -124,14 +125,14 @@ class ServingTest {
 
   /** Rule M2. */
   @Test
-  void inALocalSessionSnapshotsAreRefused() throws Exception {
+  void snapshotsAreRefusedInALocalSession() throws Exception {
     assertThat(refusal(OPERATOR, new Command.TakeSnapshot("vol0", Optional.of("x"))))
         .isEqualTo(RefusalCode.NOT_PROTECTED);
   }
 
   /** Rule M2: a repeated command does not reset the log again. */
   @Test
-  void aResetBeginsTheNextSessionOnce() throws Exception {
+  void aResetStartsTheNextSessionOnce() throws Exception {
     Command reset = new Command.ResetVolume("vol0", 0);
     for (int i = 0; i < 2; i++) {
       Reply.LogFacts log = one(ask(OPERATOR, reset)).log().orElseThrow();

@@ -23,13 +23,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The settings for a volume's log can change while it is used (rule M3). */
+/** The settings for a volume's log can change while the volume is in use (rule M3). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class SettingsTest {
   private static final int BYTES = 8 * MIB;
   private static final int FASTER = 20;
 
-  /** With this limit, 1 MiB takes longer than a test may. */
+  /** At this rate, 1 MiB takes longer than the test's timeout. */
   private static final long CRAWL = 8 << 10;
 
   private TwinGroup group;
@@ -82,7 +82,7 @@ class SettingsTest {
   }
 
   @Test
-  void anotherCompressionIsThatOfTheNextDiffAndIsKnownEverywhereSoon() throws Exception {
+  void aNewCompressionAppliesToTheNextDiffAndSoonReachesAllServers() throws Exception {
     begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
     group.archive.die();
     source.put(0, "the same again  ".repeat(4 * MIB / 16).getBytes());
@@ -105,7 +105,7 @@ class SettingsTest {
 
   /** Rule X2: by then, the archive knows that the record does not name this proxy any more. */
   @Test
-  void aProxyThatIsLeftOutStillBringsWhatItHas() throws Exception {
+  void aRemovedProxyStillDeliversItsDiffs() throws Exception {
     begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
     group.archive.die();
     source.write(20);
@@ -126,11 +126,11 @@ class SettingsTest {
   }
 
   /**
-   * Rule X1. Log that was released after a proxy had it cannot be sent again. Once, the storage
-   * looked for the log after the newest cut of the archives, found none, and sent nothing any more.
+   * Rule X1. Log that was released once a proxy had it cannot be resent. Regression test: the
+   * storage looked for the log after the archives' newest cut, found none, and stopped sending.
    */
   @Test
-  void aLogThatWaitsForArchivesFromNowOnGoesOnBehindWhatWasLetGo() throws Exception {
+  void aLogSwitchedToWaitForArchivesContinuesAfterTheReleasedPart() throws Exception {
     begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
     source.write(20);
     source.snapshot("run/archived");
@@ -150,7 +150,7 @@ class SettingsTest {
   }
 
   @Test
-  void anotherLimitOfTheLogHoldsAtOnce() throws Exception {
+  void aNewLogRateLimitAppliesImmediately() throws Exception {
     begin(Time.system(), atMost(CRAWL, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
@@ -163,7 +163,7 @@ class SettingsTest {
 
   /** Rule P16: otherwise, history would be lost because of a limit. */
   @Test
-  void noLimitHoldsForALogThatIsHalfFull() throws Exception {
+  void noRateLimitAppliesToAHalfFullLog() throws Exception {
     begin(Time.system(), atMost(CRAWL, 0));
     long half = source.logFacts().capacityBytes() / 2;
     while (source.logFacts().usedBytes() <= half) source.putRandom(0, 4 * MIB);
@@ -174,7 +174,7 @@ class SettingsTest {
   }
 
   @Test
-  void anotherLimitOfTheDiffsHoldsAtOnce() throws Exception {
+  void aNewDiffRateLimitAppliesImmediately() throws Exception {
     begin(Time.system(), atMost(0, CRAWL));
     source.putRandom(0, 4 * MIB);
     snapshotAtTheProxy("run/slow");
@@ -185,7 +185,7 @@ class SettingsTest {
 
   /** Rule P16. */
   @Test
-  void noLimitHoldsForDiffsThatFillTheDisk() throws Exception {
+  void noRateLimitAppliesToDiffsThatFillTheDisk() throws Exception {
     begin(Time.system(), atMost(0, CRAWL));
     source.putRandom(0, 4 * MIB);
     snapshotAtTheProxy("run/slow");
@@ -196,7 +196,7 @@ class SettingsTest {
 
   /** Rule X1: there are no writes, so no later cut would release it. */
   @Test
-  void aLogThatAProxyHasIsLetGoOfAsSoonAsThatIsEnough() throws Exception {
+  void aLogStoredAtAProxyIsReleasedAsSoonAsTheSettingAllows() throws Exception {
     begin(FasterTime.by(FASTER), by(ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0));
     group.archive.die();
     source.fill();
@@ -207,28 +207,29 @@ class SettingsTest {
   }
 
   @Test
-  void aRecordOfAnotherVolumeOrPlaceIsNotTaken() throws Exception {
+  void aRecordForAnotherVolumeOrLocationIsRefused() throws Exception {
     begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
     ProtectionRecord other =
-        new ProtectionRecord(
-            2,
-            "vol0",
-            source.record(2, BYTES, Shipping.NONE).kind(),
-            BYTES,
-            "/dev/other",
-            "s0",
-            List.of("a0"),
-            "a0",
-            source.record(2, BYTES, Shipping.NONE).log());
+        ProtectionRecord.builder()
+            .version(2)
+            .volume("vol0")
+            .kind(source.record(2, BYTES, Shipping.NONE).kind())
+            .sizeBytes(BYTES)
+            .device("/dev/other")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(source.record(2, BYTES, Shipping.NONE).log())
+            .build();
     assertThatThrownBy(() -> group.storage.start("set/other", 9, TwinGroup.set(other)))
         .isInstanceOfSatisfying(
             RefusedException.class,
             refused -> assertThat(refused.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
   }
 
-  /** A resize after settings that a server did not get. */
+  /** A resize after a settings change that one server missed. */
   @Test
-  void aResizeBringsTheSettingsAlong() throws Exception {
+  void aResizeAlsoAppliesTheSettings() throws Exception {
     begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
     source.resize(2 * BYTES, 3, compressed(Compression.NONE));
     assertThat(facts(group.storage).recordVersion()).isEqualTo(3);
@@ -237,11 +238,9 @@ class SettingsTest {
     assertRestorable();
   }
 
-  /**
-   * The interval was one day. The resize brings an interval of one second, which applies at once.
-   */
+  /** The interval was one day. The resize sets it to one second, which takes effect immediately. */
   @Test
-  void aResizeBringsTheIntervalOfCutsAlong() throws Exception {
+  void aResizeAlsoAppliesTheCutInterval() throws Exception {
     begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
     group.storage.start("set/2", 4, TwinGroup.set(cutEvery(LogPlan.CUT_SECONDS_MAX, 2, BYTES)));
     assertThat(group.storage.await("set/2").state()).isEqualTo(OperationReport.State.DONE);

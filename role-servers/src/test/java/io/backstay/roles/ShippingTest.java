@@ -3,13 +3,13 @@ package io.backstay.roles;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Compression;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
 import io.backstay.model.Shipping;
 import io.backstay.seam.Time;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -69,7 +69,7 @@ class ShippingTest {
 
   /** Rule X1. */
   @Test
-  void theFirstProxyInOrderThatTakesItHasTheLogAndGetsItBackWhenItReturns() throws Exception {
+  void theLogGoesToTheFirstAvailableProxyAndFailsBackWhenThePreferredOneReturns() throws Exception {
     begin(FasterTime.by(FASTER), IN_ORDER);
     LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     group.proxy.die();
@@ -95,9 +95,9 @@ class ShippingTest {
     return source.logFacts().usedBytes() < MIB;
   }
 
-  /** Rule X1: by default, the log is not needed any more when a proxy has it. */
+  /** Rule X1: by default, the log is no longer needed once a proxy has it. */
   @Test
-  void aLogIsLetGoOfWhenTheProxyHasIt() throws Exception {
+  void aLogIsReleasedWhenTheProxyHasIt() throws Exception {
     begin(FasterTime.by(FASTER), releasedBy(ReleaseOn.PROXY));
     group.archive.die();
     source.fill();
@@ -109,9 +109,9 @@ class ShippingTest {
     LoggedSource.await(() -> source.shipping().unarchivedBytes() == 0);
   }
 
-  /** Rule X1: with this setting, no data are lost together with a proxy's disk. */
+  /** Rule X1: with this setting, no data is lost with a proxy's disk. */
   @Test
-  void aLogIsKeptUntilTheArchiveHasItWhereThatIsWanted() throws Exception {
+  void aLogIsKeptUntilTheArchiveHasItIfSoConfigured() throws Exception {
     begin(FasterTime.by(FASTER), releasedBy(ReleaseOn.ARCHIVE));
     group.archive.die();
     source.fill();
@@ -128,7 +128,7 @@ class ShippingTest {
 
   /** Rule X2, and walb's wdiff-send-error. */
   @Test
-  void anArchiveThatTakesNoDiffsIsToldWithTheReasonUntilItTakesThem() throws Exception {
+  void anArchiveThatRefusesDiffsIsReportedWithTheReasonUntilItAcceptsThem() throws Exception {
     begin(FasterTime.by(FASTER), IN_ORDER);
     assertThat(delivery().failingSince()).isEmpty();
     group.archive.die();
@@ -147,9 +147,9 @@ class ShippingTest {
 
   private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
 
-  /** In this test, the wait for the next attempt has no end after two refusals. */
+  /** In this test, the retry delay never expires after two refusals. */
   @Test
-  void aKickSendsAtOnceWhatWaits() throws Exception {
+  void aKickSendsPendingDataImmediately() throws Exception {
     begin(FasterTime.patient(FASTER, Duration.ofSeconds(1)), Shipping.by(List.of("p0")));
     group.archive.die();
     source.write(20);
@@ -176,7 +176,7 @@ class ShippingTest {
 
   /** The log is sent soon. The diffs would take minutes, so the archive does not have them yet. */
   @Test
-  void diffsGoToTheArchiveAsFastAsTheyMay() throws Exception {
+  void diffsGoToTheArchiveAtTheAllowedRate() throws Exception {
     begin(Time.system(), atMost(0, 64 << 10));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
@@ -187,7 +187,7 @@ class ShippingTest {
   }
 
   @Test
-  void theLogGoesToTheProxyAsFastAsItMay() throws Exception {
+  void theLogGoesToTheProxyAtTheAllowedRate() throws Exception {
     begin(Time.system(), atMost(64 << 10, 0));
     source.putRandom(0, 4 * MIB);
     source.snapshot("run/slow");
@@ -196,9 +196,9 @@ class ShippingTest {
     assertThat(source.shipping().failingSince()).isEmpty();
   }
 
-  /** As if there was no memory: the storage must not wait for a thread that has died. */
+  /** Simulates running out of memory: the storage must not wait for a thread that has died. */
   @Test
-  void aProxyThatFailsInAWayThatNobodyForesawIsLeftAndTriedAgain() throws Exception {
+  void aProxyThatFailsUnexpectedlyIsSkippedAndRetriedLater() throws Exception {
     begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
     AtomicBoolean failed = new AtomicBoolean();
     group.proxy.disk.beforeEachOperation(operation -> {
@@ -213,7 +213,7 @@ class ShippingTest {
 
   /** The volume is served again without a command as soon as there is space. */
   @Test
-  void aVolumeThatFailedForWantOfRoomIsServedAgainWhenThereIsSome() throws Exception {
+  void aVolumeThatRanOutOfSpaceIsServedAgainWhenSpaceIsFreed() throws Exception {
     begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
     group.storage.service.answer(
         OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));

@@ -68,7 +68,7 @@ class SourceProofTest {
     return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().proven();
   }
 
-  /** A client that writes everywhere until it has to stop. */
+  /** A client that writes everywhere until it is stopped. */
   private FutureTask<Void> writing(AtomicBoolean over) {
     FutureTask<Void> writing =
         new FutureTask<>(() -> {
@@ -96,7 +96,7 @@ class SourceProofTest {
   }
 
   @Test
-  void whatIsHashedAtACutIsTheVolumeAtThatCut() throws Exception {
+  void theHashesAtACutMatchTheVolumeAtThatCut() throws Exception {
     beginLogged();
     AtomicBoolean over = new AtomicBoolean();
     FutureTask<Void> writing = writing(over);
@@ -130,8 +130,8 @@ class SourceProofTest {
     assertThat(ask(List.of(1L, 2L, 3L, 4L), Optional.of(begin.moment())).ranges())
         .extracting(SourceHashes.Hashed::written)
         .containsExactly(false, true, true, false);
-    // If another comparison has ended this moment, or if it belongs to another process, no writes
-    // are known.
+    // The writes since a moment are unknown if another comparison has ended that moment, or if it
+    // belongs to another process.
     ask(List.of(), Optional.empty());
     assertThat(ask(List.of(1L), Optional.of(begin.moment())).ranges())
         .extracting(SourceHashes.Hashed::written)
@@ -139,7 +139,7 @@ class SourceProofTest {
   }
 
   @Test
-  void aDifferenceIsFoundAndAHashBackupMendsIt() throws Exception {
+  void aDifferenceIsFoundAndAHashBackupRepairsIt() throws Exception {
     beginLogged();
     String data = group.ownPlace().data();
     group.storage.die();
@@ -151,7 +151,7 @@ class SourceProofTest {
     assertThat(refusal.code()).isEqualTo(RefusalCode.VERIFICATION_FAILED);
     assertThat(refusal.found())
         .isEqualTo(
-            "8192 bytes differ, in blocks of 4096 bytes, the first at byte 5251072, 5255168");
+            "8192 bytes differ (counted in 4096-byte blocks), starting at byte 5251072, 5255168");
     assertThat(refusal.next()).isEqualTo("backstay backup hash vol0");
     assertThat(proven()).isEmpty();
     source.write(10);
@@ -163,7 +163,7 @@ class SourceProofTest {
 
   /** A proxy lost changes that no archive had, and the storage had released their log. */
   @Test
-  void aGapInTheHistoryIsToldAndNotWaitedFor() throws Exception {
+  void aGapInTheHistoryIsReportedWithoutWaiting() throws Exception {
     beginLogged();
     group.proxy.die();
     MemoryDisk before = group.proxy.disk.copy();
@@ -220,7 +220,7 @@ class SourceProofTest {
   }
 
   @Test
-  void nothingIsProvenWhereNobodyKnowsIfTheSourceWasWritten() throws Exception {
+  void nothingIsProvenIfTheSourceMayHaveBeenWritten() throws Exception {
     group.start();
     group.storage.disk.canStamp(false);
     group.addVolume(PLAIN_BYTES, 1);
@@ -232,7 +232,7 @@ class SourceProofTest {
 
   /** The archive's disk is replaced by one on which the same gid has other data. */
   @Test
-  void anotherPointUnderTheSameGidIsADifference() throws Exception {
+  void aDifferentPointWithTheSameGidCountsAsADifference() throws Exception {
     group.start();
     group.addVolume(PLAIN_BYTES, 1);
     group.archive.die();

@@ -96,7 +96,7 @@ class SourceRestoreTest extends TornLog {
   }
 
   @Test
-  void aMistakeIsRolledBackAndTheRollBackToo() throws Exception {
+  void aMistakeIsRolledBackAndSoIsTheRollback() throws Exception {
     long before = source.newest();
     source.write(20);
     WorkResult.SourceRestored first = restored(Optional.of(before));
@@ -110,7 +110,7 @@ class SourceRestoreTest extends TornLog {
 
   /** The log has the changes that the archive does not have yet. */
   @Test
-  void lostDataComeBackWithTheLastWrite() throws Exception {
+  void lostDataIsRecoveredUpToTheLastWrite() throws Exception {
     source.write(20);
     group.storage.die();
     group.storage.disk.devices().delete("/state/volumes/vol0/data");
@@ -125,8 +125,7 @@ class SourceRestoreTest extends TornLog {
   }
 
   /**
-   * Otherwise, the restore and the recovery would wait for the last writes at this archive for
-   * ever.
+   * Otherwise, the restore and the recovery would wait for the last writes at this archive forever.
    */
   @Test
   void aRestoreEndsIfItsArchiveHasLostTheVolume() throws Exception {
@@ -154,7 +153,7 @@ class SourceRestoreTest extends TornLog {
   }
 
   @Test
-  void dataThatAreLostWithTheLogComeBackAsTheArchiveHasThem() throws Exception {
+  void dataLostTogetherWithTheLogIsRestoredFromTheArchive() throws Exception {
     source.write(20);
     group.storage.die();
     for (String name : List.of("data", "log-device"))
@@ -165,7 +164,7 @@ class SourceRestoreTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Its machine is lost. The catalog still has the volume's record. */
+  /** The storage's host is lost. The catalog still has the volume's record. */
   @Test
   void aStorageThatLostEverythingGetsTheVolumeBack() throws Exception {
     source.write(20);
@@ -180,7 +179,7 @@ class SourceRestoreTest extends TornLog {
   }
 
   @Test
-  void dataThatAreDeletedWhileTheVolumeIsUsedComeBack() throws Exception {
+  void dataDeletedWhileTheVolumeIsInUseIsRecovered() throws Exception {
     source.write(20);
     loseData();
     restored(Optional.empty());
@@ -188,9 +187,9 @@ class SourceRestoreTest extends TornLog {
     assertAllRestored();
   }
 
-  /** Rule P12: after the death of a process at any step, the result is the same as without it. */
+  /** Rule P12: a process crash at any step does not change the result. */
   @Test
-  void aDeathAtAnyStepChangesNothing() throws Exception {
+  void aCrashAtAnyStepDoesNotChangeTheResult() throws Exception {
     AtomicInteger operations = new AtomicInteger();
     group.storage.disk.beforeEachOperation(_ -> operations.incrementAndGet());
     restored(Optional.of(source.newest()));
@@ -232,7 +231,7 @@ class SourceRestoreTest extends TornLog {
             });
   }
 
-  /** Starts the operation again if there is no answer, as the worker does. */
+  /** Restarts the operation if there is no answer, as the worker does. */
   private WorkResult.SourceRestored despiteDeath(long gid) throws Exception {
     String operation = "run/source" + runs;
     Work work = work(Optional.of(gid), "nonce" + runs);
@@ -256,7 +255,7 @@ class SourceRestoreTest extends TornLog {
   }
 
   @Test
-  void whileItIsIncompleteNobodyReadsIt() throws Exception {
+  void anIncompletelyRestoredVolumeCannotBeRead() throws Exception {
     long before = source.newest();
     source.write(20);
     CountDownLatch cancelled = new CountDownLatch(1);
@@ -282,9 +281,9 @@ class SourceRestoreTest extends TornLog {
     assertAllRestored();
   }
 
-  /** By rule P11. */
+  /** Rule P11. */
   @Test
-  void nothingIsDestroyedForAPointThatIsNotThere() throws Exception {
+  void nothingIsDestroyedIfThePointDoesNotExist() throws Exception {
     source.write(20);
     OperationReport report = group.storage.await(begin(Optional.of(4711L)));
     assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -16,6 +15,7 @@ import io.backstay.model.Standby;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Command;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.Peer;
@@ -57,7 +57,7 @@ class StandbyTest {
                     new Standby(
                         "s1",
                         own.data(),
-                        new LogPlan(own.log(), 32L * MIB, MIB),
+                        Brief.logPlan(own.log(), 32L * MIB, MIB),
                         SourceIdentity.UNKNOWN,
                         false)));
     done(group.otherStorage, TwinGroup.add(record));
@@ -130,7 +130,7 @@ class StandbyTest {
   }
 
   @Test
-  void theLogOfAStandbyIsKeptForNobody() throws Exception {
+  void theLogOfAStandbyIsNotRetained() throws Exception {
     for (int i = 0; i < 4; i++) source.fill();
     Reply.VolumeFacts standby = facts(group.otherStorage);
     assertThat(standby.state()).isEqualTo("SYNC_READY");
@@ -146,7 +146,7 @@ class StandbyTest {
   }
 
   @Test
-  void whatIsWrittenWhileTwoStoragesAreComparedIsNoted() throws Exception {
+  void writesDuringAComparisonOfTwoStoragesAreTracked() throws Exception {
     assertThat(hashes(group.storage, true).written()).isZero();
     source.putRandom(3 * MIB + 512, 512);
     source.putRandom(5 * MIB - 512, 1024);
@@ -174,9 +174,9 @@ class StandbyTest {
     assertAllRestored();
   }
 
-  /** It becomes a standby before it sends any log that was unsent when it died. */
+  /** The old target becomes a standby before it can send any log left over from when it died. */
   @Test
-  void anOldTargetThatComesBackLateChangesNothing() throws Exception {
+  void anOldTargetThatReturnsLateChangesNothing() throws Exception {
     source.write(5);
     group.storage.die();
     source.storages = List.of(group.otherStorage);
@@ -197,7 +197,7 @@ class StandbyTest {
 
   /** The newest point is the one with the greatest gid, even if the other storage issued it. */
   @Test
-  void whatTheOldTargetBeganMeanwhileIsOlderThanAllThatComes() throws Exception {
+  void aSessionStartedByTheOldTargetIsOlderThanAllLaterOnes() throws Exception {
     succeed();
     group.storage.service.answer(
         OPERATOR, new Command.ResetVolume("vol0", facts(group.storage).log().get().session()));

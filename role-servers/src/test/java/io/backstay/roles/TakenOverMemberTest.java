@@ -8,7 +8,6 @@ import io.backstay.chain.Snap;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -21,12 +20,14 @@ import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.seam.ChangeStamp;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
 import io.backstay.wire.Frame;
+import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -43,24 +44,25 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Somebody took over a server of the group, with its key. He can do no more to a volume than its
- * record permits this server, and can block nothing for longer than he has the key (rule U9).
+ * An attacker has compromised a server and its key. The attacker can do no more to a volume than
+ * its record allows that server, and can block nothing after losing the key (rule U9).
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class TakenOverMemberTest {
   private static final int BYTES = TwinGroup.MIB;
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          1,
-          "vol0",
-          VolumeKind.LOGGED,
-          BYTES,
-          "/data",
-          "s0",
-          List.of("a0"),
-          "a0",
-          Optional.of(new LogPlan("/log", 32L * BYTES, BYTES)),
-          Optional.of(Shipping.by(List.of("p0"))));
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(BYTES)
+          .device("/data")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/log", 32L * BYTES, BYTES)))
+          .shipping(Optional.of(Shipping.by(List.of("p0"))))
+          .build();
 
   @RegisterExtension final TwinGroup group = new TwinGroup();
 
@@ -103,7 +105,7 @@ class TakenOverMemberTest {
   }
 
   private static Cut cut(int session, long gid) {
-    return new Cut(session, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty());
+    return Brief.cut(session, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty());
   }
 
   private Message answerTo(DiffSidecar offered) throws Exception {
@@ -115,7 +117,7 @@ class TakenOverMemberTest {
   }
 
   @Test
-  void aProxyThatWasRemovedSendsNoDiffsWithItsOldRecord() throws Exception {
+  void aRemovedProxyCannotSendDiffsWithItsOldRecord() throws Exception {
     add("add", TwinGroup.add(RECORD));
     assertThat(answerTo(diff(1, 1, 2))).isInstanceOf(Message.WdiffVerdict.class);
     ProtectionRecord next =
@@ -128,7 +130,7 @@ class TakenOverMemberTest {
     assertThat(answer)
         .isInstanceOfSatisfying(
             Message.Answer.class,
-            its -> assertThat(((Reply.Refused) its.reply()).refusal().code()).isEqualTo(code));
+            value -> assertThat(((Reply.Refused) value.reply()).refusal().code()).isEqualTo(code));
   }
 
   private Channel sendLog(TwinGroup.Server from, ProtectionRecord record) throws Exception {
@@ -143,20 +145,21 @@ class TakenOverMemberTest {
   }
 
   @Test
-  void aStorageThatWasReplacedSendsNoLogWithItsOldRecord() throws Exception {
+  void aReplacedStorageCannotSendItsLogWithItsOldRecord() throws Exception {
     group.proxy.start();
     ProtectionRecord next =
-        new ProtectionRecord(
-            2,
-            "vol0",
-            VolumeKind.LOGGED,
-            BYTES,
-            "/data",
-            "s1",
-            List.of("a0"),
-            "a0",
-            RECORD.log(),
-            RECORD.shipping());
+        ProtectionRecord.builder()
+            .version(2)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(BYTES)
+            .device("/data")
+            .storage("s1")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(RECORD.log())
+            .shipping(RECORD.shipping())
+            .build();
     try (Channel open = sendLog(group.storage, RECORD)) {
       sendLog(group.otherStorage, next).close();
       assertRefused(afterIdle(open), RefusalCode.NOT_AUTHORISED);
@@ -172,7 +175,7 @@ class TakenOverMemberTest {
   }
 
   @Test
-  void nobodyUsesUpTheNumbersOfSessionsAndPoints() throws Exception {
+  void sessionAndPointNumbersCannotBeExhausted() throws Exception {
     add("add", TwinGroup.add(RECORD));
     for (DiffSidecar far :
         List.of(
@@ -194,7 +197,7 @@ class TakenOverMemberTest {
 
   /** Otherwise one message with the highest epoch would prevent all later backups. */
   @Test
-  void aServerBelievesOnlyEpochsThatTheCatalogGave() throws Exception {
+  void aServerTrustsOnlyEpochsIssuedByTheCatalog() throws Exception {
     group.addVolume(BYTES, 1);
     Refusal fenced = Refusal.of(RefusalCode.FENCED, "no run has this epoch");
     group.catalog = asked -> asked.epoch() > 2 ? new Reply.Refused(fenced) : new Reply.Done();
@@ -204,7 +207,13 @@ class TakenOverMemberTest {
           .isInstanceOf(RefusedException.class);
     var image =
         new Message.OpenImage(
-            "run/x", "vol0", Long.MAX_VALUE, BYTES, ChangeStamp.UNKNOWN, Optional.empty());
+            "run/x",
+            "vol0",
+            Long.MAX_VALUE,
+            BYTES,
+            ChangeStamp.UNKNOWN,
+            new ImageSource.Plain(Optional.empty()),
+            Optional.empty());
     try (Channel channel = connect(group.storage, image)) {
       assertRefused(channel.receive().message(), RefusalCode.FENCED);
     }
@@ -212,15 +221,15 @@ class TakenOverMemberTest {
     group.backUp("run/full", 2);
   }
 
-  /** Rule K1: otherwise, a thief would only have to stop the catalog. */
+  /** Rule K1: otherwise, an attacker would only have to stop the catalog. */
   @Test
-  void whileTheCatalogIsAwayOnlyRunsThatItHadAdmittedBegin() throws Exception {
+  void onlyPreviouslyAdmittedRunsStartWhileTheCatalogIsUnreachable() throws Exception {
     group.addVolume(BYTES, 1);
     group.reservations =
         List.of(
             new Reservation(
                 "vol0", OperationKind.FULL_BACKUP, "full", "run", "hash", 2, Instant.EPOCH));
-    group.isCatalogAway = true;
+    group.isCatalogUnreachable = true;
     for (TwinGroup.Server server : List.of(group.storage, group.archive))
       for (String operation : List.of("run/x", "other/x"))
         assertThatThrownBy(() -> server.start(operation, Long.MAX_VALUE, group.backup()))
@@ -230,7 +239,7 @@ class TakenOverMemberTest {
     group.backUp("run/full", 2);
   }
 
-  /** Otherwise no space would be freed. */
+  /** Otherwise space could never be freed. */
   @Test
   void pointsAreHeldOnlyForReplicasInTheRecordAndNeverLocked() throws Exception {
     add("add", TwinGroup.add(RECORD));

@@ -18,6 +18,7 @@ import io.backstay.model.WorkResult.SourceVerified;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
+import io.backstay.twin.Brief;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
@@ -36,8 +37,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Work follows the data, not the size (rule G8). The volume has a million ranges, and every
- * operation must do with a few thousand disk operations and a few messages.
+ * Work is proportional to the data, not the size (rule G8). The volume has a million ranges, and
+ * every operation must need only a few thousand disk operations and a few messages.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ThinVolumeTest {
@@ -78,7 +79,7 @@ class ThinVolumeTest {
     done(group.archive, new Work.Verify(gid, 0));
     done(group.archive, new RestoreDrill(gid));
     assertSameAsSource();
-    done(group.archive, new Work.Replicate("a1", 0));
+    done(group.archive, Brief.replicate("a1", 0));
     assertRestored(group.otherArchive, gid);
     apply(gid);
     assertRestored(group.archive, gid);
@@ -109,7 +110,7 @@ class ThinVolumeTest {
   }
 
   @Test
-  void dataThatOnlyOneSideHasIsADifference() throws Exception {
+  void dataOnOnlyOneSideCountsAsADifference() throws Exception {
     addLogged();
     try (BlockDevice device = group.storage.disk.devices().openWritable(group.ownPlace().data())) {
       device.zero(500 * GIB, PIECE);
@@ -124,7 +125,7 @@ class ThinVolumeTest {
         .endsWith(500 * GIB + ", " + 800 * GIB);
   }
 
-  /** Rule R8: the comparison with a standby continues there. */
+  /** Rule R8: the comparison with a standby resumes at the end of the hole. */
   @Test
   void aStorageSaysWhereTheHoleAfterTheHashedRangesEnds() throws Exception {
     addLogged();
@@ -138,7 +139,7 @@ class ThinVolumeTest {
   @Test
   void aZeroedMapIsDamageAndIsHealed() throws Exception {
     long gid = addPlain();
-    done(group.archive, new Work.Replicate("a1", 0));
+    done(group.archive, Brief.replicate("a1", 0));
     zeroFirstMap(SUMS);
     assertRestored(group.archive, gid);
     zeroFirstMap(SUMS + "-copy");
@@ -155,7 +156,7 @@ class ThinVolumeTest {
   @Test
   void lostChecksumsAreHealedWithoutFetchingTheHoles() throws Exception {
     long gid = addPlain();
-    done(group.archive, new Work.Replicate("a1", 0));
+    done(group.archive, Brief.replicate("a1", 0));
     for (String path : BOTH_SUMS)
       group.archive.disk.directory(VOLUME).delete(path.substring(VOLUME.length()));
 
@@ -203,7 +204,7 @@ class ThinVolumeTest {
     group.otherArchive.disk.directory("/restore").list();
     group.otherArchive.start();
     for (TwinGroup.Server server : List.of(group.storage, group.archive, group.otherArchive)) {
-      // Idle servers work too, so only operations on images, volumes and targets count.
+      // Idle servers also use their disks, so only operations on images, volumes and targets count.
       server.disk.beforeEachOperation(operation -> {
         if (operation.matches("(read|write|zero|next-data) .*(image-|drill|/restore|/dev/|data).*"))
           diskOperations.incrementAndGet();
@@ -221,7 +222,7 @@ class ThinVolumeTest {
     return ((WorkResult.BackedUp) done(group.storage, group.backup())).gid();
   }
 
-  /** Data become a hole, holes get data, and data change. */
+  /** Turns data into a hole, fills holes, and changes data. */
   private void change() throws Exception {
     discard(500 * GIB, PIECE);
     for (long offset : List.of(MIB + 0L, 3L * MIB, 200 * GIB, 900 * GIB)) put(offset);

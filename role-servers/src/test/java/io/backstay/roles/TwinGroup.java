@@ -3,7 +3,6 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.ArchiveService;
-import io.backstay.log.MemoryDoor;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationKind;
@@ -32,6 +31,7 @@ import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.space.ReservedDirectory;
 import io.backstay.storage.StorageService;
+import io.backstay.storage.log.MemoryDoor;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
@@ -67,7 +67,7 @@ final class TwinGroup implements AfterEachCallback {
   static final int MIB = 1 << 20;
   static final String SOURCE = "/dev/source";
 
-  /** Interval between two questions to a server. It leaves some processor time for other tests. */
+  /** Interval between polls of a server. It leaves some processor time for other tests. */
   private static final long POLL_NANOS = 200_000;
 
   static final Peer WORKER = new Peer("g", "w0", Role.WORKER);
@@ -88,11 +88,11 @@ final class TwinGroup implements AfterEachCallback {
   /** The volume's record in the catalog, if a test sets it. */
   volatile Optional<ProtectionRecord> record = Optional.empty();
 
-  /** What operators have approved, see {@link #permission}. */
+  /** The operators' approvals; see {@link #permission}. */
   volatile List<Signed> permitted = List.of();
 
-  /** While the catalog is away, the servers have a copy of its records. */
-  volatile boolean isCatalogAway;
+  /** While the catalog is unreachable, the servers use their copy of its records. */
+  volatile boolean isCatalogUnreachable;
 
   volatile List<Reservation> reservations = List.of();
 
@@ -110,18 +110,18 @@ final class TwinGroup implements AfterEachCallback {
     this.clock = clock;
   }
 
-  /** The catalog believes in all epochs, but gives this answer before data are destroyed. */
+  /** The catalog confirms every epoch, but gives this answer before data is destroyed. */
   void whenDestroying(Function<Command.MayDestroy, Reply> answer) {
     catalog =
         asked ->
             asked.operation() == OperationKind.FULL_BACKUP ? new Reply.Done() : answer.apply(asked);
   }
 
-  /** One server. Its disk stays when its process dies. */
+  /** One server. Its disk survives the death of its process. */
   final class Server {
     MemoryDisk disk = new MemoryDisk();
 
-    /** The reserve of the next process. There is none for tests that measure the used space. */
+    /** Reserved disk space for the next process. Tests that measure used space have none. */
     long reservedBytes;
 
     /** Number of 1 MiB buffers of the next process. */
@@ -147,7 +147,7 @@ final class TwinGroup implements AfterEachCallback {
 
     /**
      * Starts the server, and waits until a storage has opened its volumes. The storage's own wait
-     * for them ends too soon with the fast clock of these tests.
+     * for them times out too soon with the fast clock of these tests.
      */
     void start() throws IOException, InterruptedException {
       startWithoutWaiting();
@@ -189,7 +189,7 @@ final class TwinGroup implements AfterEachCallback {
             default -> new ArchiveService(parts, disk.sharedMemories(), door);
           };
       next.start();
-      service = next; // as a real server, it answers only after it has read its metadata
+      service = next; // like a real server, it answers only after it has read its metadata
       Network.Listener listener = network.listen(address);
       time.fork("accept " + address, () -> acceptAll(listener));
     }
@@ -258,7 +258,7 @@ final class TwinGroup implements AfterEachCallback {
       return report(service.answer(WORKER, new Command.Cancel(operation, "vol0")));
     }
 
-    /** The reason why the operation waits, as soon as it does. */
+    /** Waits until the operation is blocked, and returns the reason. */
     String awaitWaiting(String operation)
         throws RefusedException, IOException, InterruptedException {
       OperationReport report = watch(operation);
@@ -267,10 +267,10 @@ final class TwinGroup implements AfterEachCallback {
         pause();
         report = watch(operation);
       }
-      return report.waiting().get();
+      return report.waiting().get().cause();
     }
 
-    /** Watches the operation until it has ended. */
+    /** Watches the operation until it has finished. */
     OperationReport await(String operation)
         throws RefusedException, IOException, InterruptedException {
       OperationReport report = watch(operation);
@@ -299,7 +299,7 @@ final class TwinGroup implements AfterEachCallback {
     die();
   }
 
-  /** Otherwise, their threads would continue and keep the disks in memory. */
+  /** Otherwise, their threads would keep running and hold the disks in memory. */
   void die() {
     for (Server server : all()) if (server.service != null) server.die();
   }
@@ -328,7 +328,7 @@ final class TwinGroup implements AfterEachCallback {
     return content;
   }
 
-  /** The place for data and log files that the storage creates itself. */
+  /** The location of data and log files that the storage creates itself. */
   Reply.OwnPlace ownPlace() throws IOException, RefusedException, InterruptedException {
     return (Reply.OwnPlace) storage.service.answer(WORKER, new Command.FindOwnPlace("vol0"));
   }
@@ -443,12 +443,20 @@ final class TwinGroup implements AfterEachCallback {
   }
 
   static ProtectionRecord record(long bytes) {
-    return new ProtectionRecord(
-        1, "vol0", VolumeKind.PLAIN, bytes, SOURCE, "s0", List.of("a0"), "a0");
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(bytes)
+        .device(SOURCE)
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .build();
   }
 
   /**
-   * Random data with zeroes between them: whole ranges, single blocks, and incomplete blocks at the
+   * Random data interspersed with zeroes: whole ranges, single blocks, and incomplete blocks at the
    * end.
    */
   static byte[] content(int bytes, long seed) {

@@ -27,10 +27,10 @@ record TwinServers(Peer self, TwinGroup group) implements Servers {
   @Override
   public Reply call(String name, Command command) throws IOException, InterruptedException {
     if (command instanceof Command.MayDestroy asked) {
-      if (group.isCatalogAway) throw new UnreachableException("c0 is not there", null);
+      if (group.isCatalogUnreachable) throw new UnreachableException("c0 is not there", null);
       return group.catalog.apply(asked);
     }
-    if (command instanceof Command.MayResume && !group.isCatalogAway)
+    if (command instanceof Command.MayResume && !group.isCatalogUnreachable)
       return group.cancelled.contains(command)
           ? new Reply.Refused(Refusal.of(RefusalCode.CANCELLED, "the run was cancelled"))
           : new Reply.Done();
@@ -69,6 +69,6 @@ record TwinServers(Peer self, TwinGroup group) implements Servers {
         signed,
         group.reservations,
         group.permitted,
-        group.isCatalogAway);
+        group.isCatalogUnreachable);
   }
 }

@@ -42,7 +42,7 @@ abstract class TwoArchives {
     source.fill();
     source.backUp("run/full");
     snapshots(2);
-    // The archive gets this record together with the log, as all later ones.
+    // The archive receives this record with the log, like all later records.
     LoggedSource.await(() -> recordVersion(group.archive) == 2);
   }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
-import io.backstay.wire.Reply;
+import io.backstay.twin.Brief;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
@@ -12,11 +12,11 @@ import org.junit.jupiter.api.Test;
 
 class CatalogCopyTest {
   @Test
-  void aCopyHasTheBytesThatAreDrawn() throws Exception {
+  void aCopyMatchesTheDocumentedLayout() throws Exception {
     CatalogCopy copy =
         new CatalogCopy(
             Instant.parse("2026-11-21T12:00:00Z"),
-            new Reply.CatalogRecords(
+            Brief.catalogRecords(
                 new CatalogMark(new History("0000000a", List.of()), 5),
                 "g",
                 List.of(),

@@ -11,6 +11,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.FindLastWrites;
@@ -24,13 +25,21 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Rule U9: a server that somebody took over gets nothing about the volumes of others. */
+/** Rule U9: a compromised server learns nothing about other servers' volumes. */
 class CommandRightsTest {
   private static final Command LIST = new Command.ListPoints("vol0");
 
   private static ProtectionRecord record(String storage, String archive) {
-    return new ProtectionRecord(
-        1, "vol0", VolumeKind.PLAIN, 1 << 20, "/dev/x", storage, List.of(archive), archive);
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(1 << 20)
+        .device("/dev/x")
+        .storage(storage)
+        .archives(List.of(archive))
+        .primary(archive)
+        .build();
   }
 
   /** The catalog, whose record names s1 and a1. */
@@ -43,7 +52,7 @@ class CommandRightsTest {
 
         @Override
         public CatalogView catalog() {
-          return new CatalogView(
+          return Brief.catalogView(
               new CatalogMark(new History("0000000a", List.of()), 1),
               "g",
               Instant.EPOCH,
@@ -57,7 +66,8 @@ class CommandRightsTest {
   private static void ask(Role role, String name, Command command) throws Exception {
     new CommandRights(
             CATALOG,
-            volume -> Optional.of(record("s0", "a0")).filter(its -> its.volume().equals(volume)))
+            volume ->
+                Optional.of(record("s0", "a0")).filter(record -> record.volume().equals(volume)))
         .require(new Peer("g", name, role), command);
   }
 
@@ -81,7 +91,7 @@ class CommandRightsTest {
 
   /** The catalog has the newest record, and this server may get it a little later. */
   @Test
-  void aServerThatTheNewestRecordNamesIsAnswered() {
+  void aServerNamedInTheNewestRecordIsAnswered() {
     assertThatCode(() -> ask(Role.STORAGE, "s1", LIST)).doesNotThrowAnyException();
     assertThatCode(() -> ask(Role.ARCHIVE, "a1", LIST)).doesNotThrowAnyException();
   }

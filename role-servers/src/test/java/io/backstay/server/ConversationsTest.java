@@ -9,6 +9,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
@@ -16,6 +17,7 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
 import io.backstay.wire.Frame;
+import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -54,7 +56,13 @@ class ConversationsTest {
           Stability.UNKNOWN);
   private static final Message.OpenImage OPENING =
       new Message.OpenImage(
-          "r/1", "vol0", 1, 4096, ChangeStamp.UNKNOWN, java.util.Optional.empty());
+          "r/1",
+          "vol0",
+          1,
+          4096,
+          ChangeStamp.UNKNOWN,
+          new ImageSource.Plain(Optional.empty()),
+          Optional.empty());
 
   private final Time time = Time.system();
   private final MemoryWire wire = new MemoryWire(time);
@@ -78,7 +86,7 @@ class ConversationsTest {
         case "away" -> throw new UnreachableException("a1 cannot be reached", null);
         case "large" -> new Reply.Refused(Refusal.of(RefusalCode.HELD, "x".repeat(2_000_000)));
         case "labels" -> new Reply.Refused(Refusal.of(RefusalCode.HELD, MDC.get("volume")));
-        default -> new Reply.Points(List.of());
+        default -> Brief.points(List.of());
       };
     }
 
@@ -166,9 +174,9 @@ class ConversationsTest {
   }
 
   @Test
-  void oneConnectionCarriesRequestAfterRequest() throws Exception {
+  void oneConnectionCarriesManyRequests() throws Exception {
     for (int i = 0; i < 3; i++) {
-      assertThat(ask(new Command.ListPoints("vol0"))).isEqualTo(new Reply.Points(List.of()));
+      assertThat(ask(new Command.ListPoints("vol0"))).isEqualTo(Brief.points(List.of()));
     }
     assertThat(
             metrics.timer("backstay.commands", "command", "ListPoints", "outcome", "done").count())
@@ -176,18 +184,18 @@ class ConversationsTest {
   }
 
   @Test
-  void everyServerSaysWhatItIs() throws Exception {
+  void everyServerDescribesItself() throws Exception {
     assertThat(ask(new Command.Describe())).isEqualTo(FACTS);
   }
 
   @Test
-  void anUnknownCommandIsAnsweredUnsupportedAndTheConnectionStaysRuleK7() throws Exception {
+  void anUnknownCommandIsAnsweredUnsupportedAndTheConnectionStaysOpenRuleK7() throws Exception {
     assertThat(refusal(ask(new Command.Unknown()))).isEqualTo(RefusalCode.UNSUPPORTED);
     assertThat(ask(new Command.ListVolumes())).isEqualTo(new Reply.Done());
   }
 
   @Test
-  void whatGoesWrongWithOneRequestIsItsAnswerAndTheConnectionStays() throws Exception {
+  void aFailedRequestGetsAnErrorAndTheConnectionStaysOpen() throws Exception {
     assertThat(refusal(ask(new Command.ListPoints("refused")))).isEqualTo(RefusalCode.HELD);
     assertThat(refusal(ask(new Command.ListPoints("broken")))).isEqualTo(RefusalCode.SERVER_FAILED);
     assertThat(refusal(ask(new Command.ListPoints("defect")))).isEqualTo(RefusalCode.SERVER_FAILED);
@@ -198,13 +206,13 @@ class ConversationsTest {
   }
 
   @Test
-  void whatIsLoggedWhileACommandIsAnsweredNamesItsVolume() throws Exception {
+  void logLinesWrittenDuringACommandNameItsVolume() throws Exception {
     Reply reply = ask(new Command.ListPoints("labels"));
     assertThat(((Reply.Refused) reply).refusal().message()).isEqualTo("labels");
   }
 
   @Test
-  void aTransferThatEndsInOrderLeavesTheConnectionForRequests() throws Exception {
+  void aTransferThatEndsCleanlyLeavesTheConnectionOpenForRequests() throws Exception {
     channel.send(Frame.of(OPENING));
     assertThat(channel.receive().message()).isInstanceOf(Message.ImageResume.class);
     channel.send(Frame.of(new Message.ImageDurable(5)));
@@ -213,13 +221,19 @@ class ConversationsTest {
   }
 
   @Test
-  void aTransferThatIsRefusedInTheMiddleTellsAPeerThatIsStillSending() throws Exception {
+  void aTransferRefusedMidwayNotifiesAPeerThatIsStillSending() throws Exception {
     for (String operation : new String[] {"refused", "broken"}) {
       try (Channel sender = dial()) {
         sender.send(
             Frame.of(
                 new Message.OpenImage(
-                    operation, "vol0", 1, 4096, ChangeStamp.UNKNOWN, java.util.Optional.empty())));
+                    operation,
+                    "vol0",
+                    1,
+                    4096,
+                    ChangeStamp.UNKNOWN,
+                    new ImageSource.Plain(Optional.empty()),
+                    Optional.empty())));
         assertThat(sender.receive().message()).isInstanceOf(Message.ImageResume.class);
         for (int i = 0; i < 500; i++) sender.send(Frame.of(new Message.ImageDurable(i)));
         assertThat(refusal(((Message.Answer) sender.receive().message()).reply()))
@@ -230,7 +244,7 @@ class ConversationsTest {
   }
 
   @Test
-  void aRefusedPeerThatDoesNotLeaveIsClosedAfterFiveSeconds() throws Exception {
+  void aRefusedPeerThatStaysConnectedIsClosedAfterFiveSeconds() throws Exception {
     ManualTime manual = new ManualTime(Instant.EPOCH, 1);
     try (Conversations patient =
         new Conversations(
@@ -263,9 +277,11 @@ class ConversationsTest {
     }
   }
 
-  /** Rule J3: the server identifies itself, but gives no other data to another history. */
+  /**
+   * Rule J3: the server identifies itself, but reveals nothing else to a peer in another history.
+   */
   @Test
-  void aServerInAnotherHistoryIsToldNothingOfVolumes() throws Exception {
+  void aServerInAnotherHistoryGetsNoVolumeInformation() throws Exception {
     try (Conversations rehearsed =
         new Conversations(
             new MemoryNetwork(wire, new Peer("g", "a1", Role.ARCHIVE)).listen("a1:1"),

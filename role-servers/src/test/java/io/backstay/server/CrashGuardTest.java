@@ -42,7 +42,7 @@ class CrashGuardTest {
     return guard.resume(id, new Stability.Resumed("restore", id, ""), position);
   }
 
-  /** Restarts the server after the third death in a row of these operations. */
+  /** Restarts the server after these operations have crashed it three times in a row. */
   private void dieThreeTimes(String... ids) {
     for (int deaths = 1; deaths < 3; deaths++) {
       restart();
@@ -56,7 +56,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void theDelayBeginsWithTheThirdDeathAndDoublesUpToALimit() {
+  void theDelayStartsWithTheThirdCrashAndDoublesUpToALimit() {
     dieThreeTimes("a");
     for (long seconds : new long[] {15, 30, 60}) {
       CrashGuard.Watched work = resume("a", 0);
@@ -81,7 +81,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void readingTheSameDataAgainIsNoProgress() {
+  void rereadingTheSameDataIsNotProgress() {
     for (int life = 1; life < 3; life++) {
       restart();
       CrashGuard.Watched verify = resume("a", 100);
@@ -94,7 +94,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void deathsDuringTheDelayDoNotPostponeTheWork() {
+  void crashesDuringTheDelayDoNotPostponeTheWork() {
     dieThreeTimes("a");
     resume("a", 0);
     passed = passed.plusSeconds(10);
@@ -133,7 +133,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void aDeathCountsOnlyAgainstTheWorkWhoseTurnItWas() {
+  void aCrashCountsOnlyAgainstTheWorkWhoseTurnItWas() {
     dieThreeTimes("deadly", "harmless");
     CrashGuard.Watched deadly = resume("deadly", 0);
     CrashGuard.Watched harmless = resume("harmless", 0);
@@ -147,7 +147,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void cleanStopsAreNoDeathsAndEndTheDelay() {
+  void cleanStopsAreNotCrashesAndEndTheDelay() {
     dieThreeTimes("a");
     resume("a", 0);
     for (int stops = 0; stops < 5; stops++) {
@@ -158,7 +158,7 @@ class CrashGuardTest {
   }
 
   @Test
-  void notesOfEndedWorkAreDropped() throws IOException {
+  void recordsOfFinishedWorkAreDropped() throws IOException {
     dieThreeTimes("ended-earlier", "ends-now");
     CrashGuard.Watched work = resume("ends-now", 0);
     guard.forgetEnded();

@@ -17,7 +17,7 @@ import java.util.Optional;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
-/** A signature of an operator is valid for exactly one purpose (rules U2, U3). */
+/** An operator's signature is valid for exactly one purpose (rules U2, U3). */
 class GroupAuthorityTest {
   private final GroupKeys keys = new GroupKeys();
   private final ManualTime time = new ManualTime(Instant.parse("2026-12-22T12:00:00Z"), 1);
@@ -63,7 +63,7 @@ class GroupAuthorityTest {
   }
 
   @Test
-  void aPermissionForAPathIsForOneVolumeAndOneMachine() throws Exception {
+  void aPathPermissionIsForOneVolumeAndOneHost() throws Exception {
     Signed signed =
         keys.operator()
             .sign(new PathPermission(GroupKeys.GROUP, "vol0", List.of("n0:/srv/x", "n1:/srv/y")));

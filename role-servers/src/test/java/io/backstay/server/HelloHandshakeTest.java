@@ -67,9 +67,9 @@ class HelloHandshakeTest {
     return new Agreement(version, "test " + theirMax, Optional.empty());
   }
 
-  /** Such as an archive that comes back from a rehearsal (rule J3). */
+  /** For example an archive that returns from a rehearsal (rule J3). */
   @Test
-  void serversOfDifferentHistoriesNoticeIt() throws Exception {
+  void serversDetectDifferentHistories() throws Exception {
     HelloHandshake original = inHistory("s0", "00000001");
     HelloHandshake rehearsal = inHistory("a0", "00000002");
     assertThat(meet(original, rehearsal))
@@ -81,7 +81,7 @@ class HelloHandshakeTest {
   }
 
   @Test
-  void whoNeverHeardOfTheCatalogIsInNoOtherHistory() throws Exception {
+  void aServerThatNeverSawTheCatalogIsNotInADifferentHistory() throws Exception {
     assertThat(meet(hello("g", "s0", 1, 1), inHistory("a0", "00000002")))
         .extracting(Agreement::otherHistory)
         .containsOnly(Optional.empty());
@@ -92,14 +92,14 @@ class HelloHandshakeTest {
   }
 
   @Test
-  void releasesThatShareNoVersionSaySoAndPart() throws Exception {
+  void releasesWithNoCommonVersionSaySoAndDisconnect() throws Exception {
     assertBothRefuse(hello("g", "s0", 1, 2), hello("g", "a0", 3, 4), RefusalCode.UNSUPPORTED);
     assertBothRefuse(hello("g", "s0", 3, 4), hello("g", "a0", 1, 2), RefusalCode.UNSUPPORTED);
   }
 
-  /** Rule N12: it would not understand what the others write. */
+  /** Rule N12: the old server would not understand what the others write. */
   @Test
-  void aServerOfTheFormerReleaseIsRefusedOnceTheGroupUsesWhatIsNew() throws Exception {
+  void aServerOfThePreviousReleaseIsRefusedOnceTheGroupUsesTheNewVersion() throws Exception {
     HelloHandshake upgraded = new HelloHandshake(hello("s0", 2), new Using(2), time);
     assertThat(meet(upgraded, hello("g", "a0", 1, 2))).contains(agreed(2, 2));
     assertBothRefuse(upgraded, hello("g", "a0", 1, 1), RefusalCode.UNSUPPORTED);
@@ -124,12 +124,12 @@ class HelloHandshakeTest {
   }
 
   @Test
-  void aNameThatIsNotTheCertificatesIsRefused() throws Exception {
+  void aNameThatDiffersFromTheCertificateIsRefused() throws Exception {
     assertBothRefuse(hello("g", "s1", 1, 1), hello("g", "a0", 1, 1), RefusalCode.NOT_AUTHORISED);
   }
 
   @Test
-  void aServerThatTakesAnotherNameIsNotTalkedTo() throws Exception {
+  void aServerThatClaimsAnotherNameIsRejected() throws Exception {
     CompletableFuture<Agreement> answering =
         fork(() -> hello("g", "a1", 1, 1).answer(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
@@ -144,19 +144,19 @@ class HelloHandshakeTest {
   }
 
   @Test
-  void whoeverBeginsWithSomethingElseIsNotAnswered() throws Exception {
+  void aPeerThatDoesNotStartWithHelloIsNotAnswered() throws Exception {
     CompletableFuture<Agreement> answering =
         fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
       channel.send(Frame.of(new Message.ImageDurable(1)));
       assertThatThrownBy(answering::get)
           .cause()
-          .hasMessageContaining("s0 began with a ImageDurable, expected a Hello");
+          .hasMessageContaining("the first message from s0 was a ImageDurable; expected a Hello");
     }
   }
 
   @Test
-  void aSilentPeerIsClosedAfterTenSeconds() throws Exception {
+  void anIdlePeerIsDisconnectedAfterTenSeconds() throws Exception {
     CompletableFuture<Agreement> answering =
         fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
     try (Channel channel = storage.connect(listener.address())) {
@@ -166,13 +166,13 @@ class HelloHandshakeTest {
       }
       assertThatThrownBy(answering::get)
           .hasCauseInstanceOf(ChannelClosedException.class)
-          .hasMessageContaining("no Hello within 10 s");
+          .hasMessageContaining("no Hello message received within 10 s");
       assertThatThrownBy(channel::receive).isInstanceOf(ChannelClosedException.class);
     }
   }
 
   @Test
-  void theDialerSaysWhoWasFoundInsteadOfTheServerThatWasMeant() throws Exception {
+  void theDialerReportsWhichServerAnsweredInsteadOfTheExpectedOne() throws Exception {
     CompletableFuture<Agreement> answering =
         fork(() -> hello("g", "a0", 1, 1).answer(listener.accept()));
     GroupDialer dialer = new GroupDialer(storage, hello("g", "s0", 1, 1));

@@ -10,7 +10,7 @@ import io.backstay.wire.Reply;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
-/** Rule N6: two machines with the identity of one server. */
+/** Rule N6: two hosts with the identity of one server. */
 class LivingServersTest {
   private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
   private final LivingServers living = new LivingServers(time);
@@ -34,7 +34,7 @@ class LivingServersTest {
   }
 
   @Test
-  void theOneThatHasLivedLongerStays() throws Exception {
+  void theCopyThatHasRunLongerKeepsRunning() throws Exception {
     original(100);
     pass(5);
     isRefused(90, RefusalCode.STARTING);
@@ -50,7 +50,7 @@ class LivingServersTest {
   }
 
   @Test
-  void aMachineThatWasResetWorksAgainWhenNobodyElseLives() throws Exception {
+  void aResetHostResumesIfNoOtherCopyIsAlive() throws Exception {
     original(100);
     pass(1);
     isRefused(40, RefusalCode.STARTING);
@@ -64,7 +64,7 @@ class LivingServersTest {
 
   /** For example while the original had no network. */
   @Test
-  void aCopyThatWorkedAloneStopsWhenTheOriginalIsBack() throws Exception {
+  void aCopyThatRanAloneStopsWhenTheOriginalReturns() throws Exception {
     original(100);
     pass(60);
     copy(90);

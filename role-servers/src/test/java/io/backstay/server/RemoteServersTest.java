@@ -18,6 +18,7 @@ import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
@@ -62,8 +63,16 @@ class RemoteServersTest {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
   private static final Peer WORKER = new Peer("g", "w0", Role.WORKER);
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          3, "vol0", VolumeKind.PLAIN, 4096, "/dev/vol0", "s0", List.of("a0"), "a0");
+      ProtectionRecord.builder()
+          .version(3)
+          .volume("vol0")
+          .kind(VolumeKind.PLAIN)
+          .sizeBytes(4096)
+          .device("/dev/vol0")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .build();
 
   private static final Reply.ServerFacts FACTS =
       new Reply.ServerFacts(
@@ -93,7 +102,7 @@ class RemoteServersTest {
   private Running archive;
   private volatile Reply.CatalogRecords records;
 
-  /** A server whose answers a test decides. */
+  /** A server whose answers the test controls. */
   private final class Running implements RoleService {
     final AtomicInteger asked = new AtomicInteger();
     final AtomicInteger shortened = new AtomicInteger();
@@ -157,7 +166,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void aServerIsReachedByItsNameAndItsConnectionIsUsedAgain() throws Exception {
+  void aServerIsReachedByNameAndItsConnectionIsReused() throws Exception {
     RemoteServers servers = servers();
     AtomicInteger connects = new AtomicInteger();
     wire.beforeEachOperation((who, what) -> {
@@ -172,12 +181,12 @@ class RemoteServersTest {
   }
 
   @Test
-  void theCatalogIsReachedByItsNameWhateverItSaysOfItself() throws Exception {
+  void theCatalogIsReachedByNameWhateverItReportsAboutItself() throws Exception {
     assertThat(servers().call("c0", new Command.Describe())).isEqualTo(FACTS);
   }
 
   @Test
-  void theCatalogsRecordsAreCheckedAndHandedOutAsTheyAre() throws Exception {
+  void theCatalogsRecordsAreVerifiedAndReturnedUnchanged() throws Exception {
     CatalogView view = servers().catalog();
     assertThat(view.mark().revision()).isEqualTo(7);
     assertThat(view.confirmed()).isEqualTo(NOON);
@@ -185,7 +194,7 @@ class RemoteServersTest {
     assertThat(view.signed()).containsEntry("vol0", records.protections().getFirst());
   }
 
-  /** Rule G9. The signatures are not checked here, which would take seconds. */
+  /** Rule G9. Signatures are not checked here, because that would take seconds. */
   @Test
   void theCatalogOfAFullGroupArrivesAndIsCopied() throws Exception {
     Signed one = records.protections().getFirst();
@@ -245,9 +254,9 @@ class RemoteServersTest {
     assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
   }
 
-  /** With hundreds of volumes, the signatures would use most of a processor. */
+  /** With hundreds of volumes, verifying the signatures would use most of a processor. */
   @Test
-  void aRecordThatDidNotChangeIsCheckedOnce() throws Exception {
+  void anUnchangedRecordIsVerifiedOnlyOnce() throws Exception {
     RemoteServers servers = servers();
     ProtectionRecord first = servers.catalog().volumes().get("vol0");
     records = records(8, "a0:1", records.protections());
@@ -255,7 +264,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void withoutTheCatalogTheLastDurableCopyIsUsedAndItsAgeIsSeenRuleK1() throws Exception {
+  void theLastDurableCopyIsUsedWithoutTheCatalogAndItsAgeIsShownRuleK1() throws Exception {
     servers().catalog();
     catalog.die();
     time.advance(Duration.ofHours(2));
@@ -274,7 +283,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void withoutCatalogAndCopyTheCatalogIsWhatCannotBeReached() throws Exception {
+  void theCatalogIsReportedAsUnreachableIfThereIsNoCopy() throws Exception {
     catalog.die();
     RemoteServers servers = servers();
     assertThatThrownBy(servers::catalog)
@@ -285,7 +294,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void aDamagedCopyCountsAsNone() throws Exception {
+  void aDamagedCopyCountsAsMissing() throws Exception {
     servers().catalog();
     byte[] file = copies.read(CatalogCopy.FILE);
     for (int at : new int[] {0, 5, 9, 13, 20, file.length - 1}) {
@@ -302,7 +311,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void recordsThatNobodyOfTheGroupSignedAreNotTaken(@TempDir Path elsewhere) throws Exception {
+  void recordsNotSignedByTheGroupAreRefused(@TempDir Path elsewhere) throws Exception {
     CertificateAuthority twin = CertificateAuthority.create(elsewhere, "g", Time.system());
     CertificateFiles files = twin.issueSigning("c0", Role.CATALOG, elsewhere);
     Signed forged = Signer.load(files.key(), files.certificate()).sign(RECORD);
@@ -314,7 +323,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void aServerThatDiedIsSaidAtOnceAndReachedAgainWhenItIsBack() throws Exception {
+  void aDeadServerIsReportedImmediatelyAndReachedAgainWhenItReturns() throws Exception {
     RemoteServers servers = servers();
     servers.call("a0", new Command.ListPoints("vol0"));
     archive.die();
@@ -339,7 +348,7 @@ class RemoteServersTest {
             });
     assertThatThrownBy(() -> servers.call("a0", new Command.ListVolumes()))
         .isInstanceOf(UnreachableException.class)
-        .hasMessageContaining("a0 at a0:1 was lost before its reply to ListVolumes");
+        .hasMessageContaining("a0 at a0:1 disconnected before replying to ListVolumes");
   }
 
   /**
@@ -356,7 +365,7 @@ class RemoteServersTest {
             new CatalogMark(HISTORY, 6),
             new CatalogMark(History.first(new Random(3)), 0),
             new CatalogMark(rehearsal, 1L << 40))) {
-      records = new Reply.CatalogRecords(other, "g", List.of(), List.of(), List.of());
+      records = Brief.catalogRecords(other, "g", List.of(), List.of(), List.of());
       time.advance(Duration.ofHours(1));
       RemoteServers servers = servers();
       assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
@@ -365,24 +374,24 @@ class RemoteServersTest {
     }
   }
 
-  /** Rule J3: the catalog began with a copy that includes all state known here. */
+  /** Rule J3: the catalog started from a copy that includes all state known here. */
   @Test
   void aNewHistoryThatContinuesTheCopyIsFollowed() throws Exception {
     RemoteServers servers = servers();
     servers.catalog();
     CatalogMark next = new CatalogMark(HISTORY.fork(7, new Random(2)), 8);
-    records = new Reply.CatalogRecords(next, "g", List.of(), List.of(), List.of());
+    records = Brief.catalogRecords(next, "g", List.of(), List.of(), List.of());
     assertThat(servers.catalog().mark()).isEqualTo(next);
     assertThat(servers.facts().orElseThrow().other()).isEmpty();
   }
 
   /** Rule J4. */
   @Test
-  void aPersonCanLetTheServerFollowAnotherHistory() throws Exception {
+  void anOperatorCanMakeTheServerFollowAnotherHistory() throws Exception {
     RemoteServers servers = servers();
     servers.catalog();
     CatalogMark other = new CatalogMark(History.first(new Random(3)), 5);
-    records = new Reply.CatalogRecords(other, "g", List.of(), List.of(), List.of());
+    records = Brief.catalogRecords(other, "g", List.of(), List.of(), List.of());
     servers.catalog();
     assertThatThrownBy(() -> servers.follow(HISTORY.id(), view -> {}))
         .isInstanceOf(RefusedException.class);
@@ -417,7 +426,7 @@ class RemoteServersTest {
   }
 
   @Test
-  void aCopyThatSaysTheSameIsNotWrittenForEveryQuestion() throws Exception {
+  void anUnchangedCopyIsNotRewrittenForEveryRequest() throws Exception {
     RemoteServers servers = servers();
     servers.catalog();
     byte[] first = copies.read(CatalogCopy.FILE);
@@ -444,7 +453,7 @@ class RemoteServersTest {
 
   private static Reply.CatalogRecords records(
       long revision, String archiveAddress, List<Signed> protections) {
-    return new Reply.CatalogRecords(
+    return Brief.catalogRecords(
         new CatalogMark(HISTORY, revision),
         "g",
         List.of(new ServerRecord("a0", Role.ARCHIVE, "n0", archiveAddress, "")),

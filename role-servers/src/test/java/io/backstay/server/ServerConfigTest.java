@@ -16,13 +16,14 @@ class ServerConfigTest {
     assertThatThrownBy(() -> ServerConfig.read(file))
         .isInstanceOf(IOException.class)
         .hasMessageContainingAll(says)
-        .hasMessageContaining("a0.json cannot be used; line ")
+        .hasMessageContaining("invalid configuration in " + file + ", line ")
         .hasMessageNotContaining("\n");
   }
 
   @Test
-  void whatIsWrongWithAConfigurationIsSaidOnOneLine() throws IOException {
-    assertRefused("{\"group\": \"g\",\n \"role\": \"archive\"}", "line 2", "not a server name");
+  void aConfigurationErrorIsReportedOnOneLine() throws IOException {
+    assertRefused(
+        "{\"group\": \"g\",\n \"role\": \"archive\"}", "line 2", "not a valid server name");
     assertRefused("{\"group\": ", "line 1", "end-of-input");
   }
 }

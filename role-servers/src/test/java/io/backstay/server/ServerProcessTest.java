@@ -12,6 +12,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -55,7 +56,7 @@ class ServerProcessTest {
         throw new RefusedException(RefusalCode.UNSUPPORTED, "only that");
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
-      return new Reply.CatalogRecords(
+      return Brief.catalogRecords(
           new CatalogMark(new History("0000000a", List.of()), 1),
           "home",
           List.of(self),
@@ -82,7 +83,7 @@ class ServerProcessTest {
   }
 
   @Test
-  void itIsReadyOnlyWhenTheRoleHasStarted() throws Exception {
+  void aServerIsReadyOnlyWhenItsRoleHasStarted() throws Exception {
     CompletableFuture<String> serving = serve();
     assertThat(get("/health").statusCode()).isEqualTo(200);
     assertThat(get("/ready").statusCode()).isEqualTo(503);
@@ -95,7 +96,7 @@ class ServerProcessTest {
   }
 
   @Test
-  void othersReachItByNameOverTls() throws Exception {
+  void aServerIsReachedByNameOverTls() throws Exception {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
@@ -113,7 +114,7 @@ class ServerProcessTest {
   }
 
   @Test
-  void itsMetricsSayHowItLives() throws Exception {
+  void metricsShowTheStateOfTheProcess() throws Exception {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
@@ -132,7 +133,7 @@ class ServerProcessTest {
   }
 
   @Test
-  void itStopsInOrder() throws Exception {
+  void aServerShutsDownCleanly() throws Exception {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {

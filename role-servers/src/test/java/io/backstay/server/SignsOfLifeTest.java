@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Rules N6, U9: a server that somebody took over cannot stop another one. */
+/** Rules N6, U9: a compromised server cannot stop another one. */
 @Timeout(60)
 class SignsOfLifeTest {
   private static final String KEY = "key";
@@ -48,7 +48,7 @@ class SignsOfLifeTest {
   }
 
   @Test
-  void theSignOfTheOriginalStopsACopy() {
+  void theOriginalsHeartbeatStopsACopy() {
     Refusal truth = Refusal.of(RefusalCode.ALREADY_RUNNING, "another machine");
     assertThatThrownBy(() ->
             send(own ->

@@ -12,20 +12,20 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
- * Causes faults according to the seed: it decides which kinds of faults there are, how often, and
- * when. Each operation of a disk or the network calls this class first.
+ * Injects faults according to the seed, which decides their kinds, frequency and timing. Every disk
+ * or network operation calls this class first.
  */
 public final class Chaos {
   private static final double YIELDS = 0.3;
 
-  /** Operations before or after which a crash is most likely to find errors. */
+  /** Operations before or after which a crash is most likely to expose bugs. */
   private static final List<String> MOMENTS =
       List.of("rename", "sync", "flush", "send", "receive", "write", "zero", "delete", "create");
 
   /** A fault that hits a process after this number of operations with this prefix. */
   private record Armed(String beginning, int operations, Fault fault) {}
 
-  /** An action that runs before one certain operation. */
+  /** An action that runs before one specific operation. */
   private record Trap(String name, String operation, int skipped, Runnable action) {}
 
   private final SeededScheduler scheduler;
@@ -96,19 +96,19 @@ public final class Chaos {
     return random;
   }
 
-  /** From now on, there are faults. */
+  /** Enables faults. */
   public void begin(Striker theirs) {
     striker = Optional.of(theirs);
     active = true;
   }
 
-  /** From now on, there are no new faults. */
+  /** Stops injecting new faults. */
   public void end() {
     active = false;
     armed.clear();
   }
 
-  /** Causes one fault after the other, on a thread of the simulation, until there were enough. */
+  /** Injects faults one after another, on a simulation thread, until there have been enough. */
   public void run() throws InterruptedException, IOException {
     List<Fault> kinds = List.copyOf(enabled);
     while (active && !kinds.isEmpty() && budget-- > 0) {
@@ -118,12 +118,12 @@ public final class Chaos {
   }
 
   /**
-   * Plans a fault for a server or worker after some more of its own operations.
+   * Schedules a fault for a server or worker after a few more of its own operations.
    *
-   * @param name of the server or worker
+   * @param name the name of the server or worker
    */
   public void arm(String name, Fault fault) {
-    // Changes of a source matter only while it is read.
+    // Changes to a source matter only while it is being read.
     boolean source = fault == Fault.SOURCE_CHANGE;
     boolean anywhere = !source && random.nextBoolean();
     boolean worker = fault == Fault.WORKER_DEATH || fault == Fault.WORKER_SILENCE;
@@ -138,14 +138,16 @@ public final class Chaos {
     armed.put(key, new Armed(beginning, (int) (-Math.log(1 - random.nextDouble()) * mean), fault));
   }
 
-  /** Called for a new process of a server: sometimes plans another fault soon after its start. */
+  /**
+   * Called for a new process of a server: sometimes schedules another fault soon after its start.
+   */
   public void begins(String server) {
     if (!active || random.nextInt(3) > 0) return;
     if (has(Fault.DEATH)) arm(server, Fault.DEATH);
     else if (has(Fault.POWER_LOSS)) arm(server, Fault.POWER_LOSS);
   }
 
-  /** Called before work that must be atomic: sometimes plans a fault during it. */
+  /** Called before work that must be atomic: sometimes schedules a fault during it. */
   public void works(String server) {
     if (!active || random.nextInt(3) > 0) return;
     Fault fault = random.nextBoolean() ? Fault.DEATH : Fault.POWER_LOSS;
@@ -153,16 +155,16 @@ public final class Chaos {
   }
 
   /**
-   * Plans an action before the given operation, after some of them were skipped. This also works
-   * while there are no faults.
+   * Schedules an action before the given operation, after skipping some occurrences. This also
+   * works while faults are disabled.
    *
-   * @param name of a server or worker
+   * @param name the name of a server or worker
    */
   public void before(String name, String operation, int skipped, Runnable action) {
     trap = Optional.of(new Trap(name, operation, skipped, action));
   }
 
-  /** Called for a new run: sometimes plans a fault of its worker before the first request. */
+  /** Called for a new run: sometimes schedules a fault for its worker before the first request. */
   public void runBegins(String worker) {
     if (!active || random.nextInt(3) > 0 || armed.containsKey(worker)) return;
     String beginning = "send Request " + (random.nextInt(3) > 0 ? "s0" : "a0");

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * Collects the buffers of dead processes before the JDK runs out of memory for new ones. At that
  * limit, a simulated thread would wait inside the JDK for threads that do not belong to the
- * simulation, and keep its monitors.
+ * simulation, while holding its monitors.
  */
 public final class DirectMemory {
   private static final long GROWTH_MAX = 384L << 20;
@@ -47,7 +47,7 @@ public final class DirectMemory {
     lasting = used;
   }
 
-  /** Returns when the JDK's thread has begun to free the collected buffers. */
+  /** Returns when the JDK's thread has started to free the collected buffers. */
   private static void collect() {
     ReferenceQueue<Object> found = new ReferenceQueue<>();
     Reference<Object> one = new PhantomReference<>(new Object(), found);

@@ -14,12 +14,12 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * The shortest form of a durable workflow engine and its workers. The steps of a run are recorded.
- * If a worker dies or stops answering, another one continues after the last recorded step. The old
- * worker may wake up later without knowing that it was replaced.
+ * A minimal durable workflow engine and its workers. The steps of a run are recorded. If a worker
+ * dies or stops answering, another one resumes after the last recorded step. The old worker may
+ * wake up later without knowing that it was replaced.
  */
 public final class Engine {
-  /** A worker without a heartbeat for this time counts as dead. */
+  /** A worker without a heartbeat for this long counts as dead. */
   public static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(10);
 
   private final SimulatedGroup group;
@@ -96,7 +96,7 @@ public final class Engine {
     group.say("run " + run + " ends: " + outcome);
   }
 
-  /** Kills the worker. Another one continues its runs after some time. */
+  /** Kills the worker. Another one resumes its runs after some time. */
   public void killWorker() {
     Worker dead = worker;
     worker = newWorker();
@@ -106,7 +106,7 @@ public final class Engine {
     reassign();
   }
 
-  /** Pauses the worker for longer than the timeout. It continues some time later. */
+  /** Pauses the worker for longer than the timeout. It resumes some time later. */
   public void pauseWorker(Duration pause) {
     Worker silent = worker;
     worker = newWorker();
@@ -135,13 +135,13 @@ public final class Engine {
     run.cancel();
   }
 
-  /** Ends the run without a message. Its worker notices this at its next heartbeat. */
+  /** Terminates the run without notifying it. Its worker notices at its next heartbeat. */
   public void terminate(StoredRun run) {
     group.say("run " + run + " is terminated");
     run.close(new SimulationResult.Terminated(), group.scheduler().nanos());
   }
 
-  /** Whether the run of this operation has ended because of a request to stop. */
+  /** Whether this operation's run has ended because it was cancelled. */
   public boolean isCancelled(String operation) {
     return runs.stream()
         .anyMatch(run ->

@@ -39,12 +39,12 @@ public final class Execution {
   private boolean detached;
   private long heardNanos;
 
-  /** This attempt is not valid any more: another worker has the run, or it has ended. */
+  /** This attempt is no longer valid: another worker has the run, or the run has ended. */
   public static final class ReplacedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
   }
 
-  /** A request to a server, repeated until there is an answer. */
+  /** A request to a server, retried until it is answered. */
   public interface Activity<T> {
     T answer() throws IOException, RefusedException, InterruptedException;
   }
@@ -126,7 +126,7 @@ public final class Execution {
       } catch (RefusedException e) {
         if (e.refusal().code().advice() != RefusalCode.Advice.RETRY) return superseded(e.refusal());
       } catch (IOException e) {
-        // unreachable: another try follows
+        // unreachable: retry
       }
       time.sleep(delay);
       if (!isCurrent()) throw new ReplacedException();
@@ -136,7 +136,7 @@ public final class Execution {
     }
   }
 
-  /** Converts all refusals that mean a lost reservation to the same one. */
+  /** Maps every refusal that means a lost reservation to one common refusal. */
   private static Refusal superseded(Refusal refusal) {
     return refusal.code().advice() == RefusalCode.Advice.FENCED
         ? new Refusal(
@@ -148,7 +148,7 @@ public final class Execution {
         : refusal;
   }
 
-  /** Reserves the volume, does the work, and releases the volume in any case. */
+  /** Reserves the volume, does the work, and always releases the volume. */
   public <T> T reserved(OperationKind kind, UnderEpoch<T> work)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     Reservation held = step("reserve", () -> reserve(kind));
@@ -190,7 +190,7 @@ public final class Execution {
         () -> ask("c0", new Command.Release(held.volume(), held.epoch()), Reply.Done.class));
   }
 
-  /** A step that is done even after the run was cancelled. */
+  /** A step that is executed even after the run was cancelled. */
   public <T> T detached(String name, Activity<T> activity)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     boolean before = detached;
@@ -210,7 +210,7 @@ public final class Execution {
     return new Order(server, run.runId() + "/" + step, 0, work, Optional.of(gid));
   }
 
-  /** Starts one operation and watches it to its end. Stops it if the run is cancelled. */
+  /** Starts one operation and watches it until it finishes. Stops it if the run is cancelled. */
   public <T extends WorkResult> T carryOut(Order order, Class<T> type)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     try {
@@ -222,7 +222,7 @@ public final class Execution {
     }
   }
 
-  /** As {@link #carryOut}, for a run that was already cancelled. */
+  /** Like {@link #carryOut}, for a run that was already cancelled. */
   public <T extends WorkResult> T detachedOrder(Order order, Class<T> type)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     boolean before = detached;
@@ -270,7 +270,10 @@ public final class Execution {
     }
   }
 
-  /** Contacts the engine sometimes. Only then does a worker notice that its run has ended. */
+  /**
+   * Contacts the engine occasionally. This is the only time that a worker notices that its run has
+   * ended.
+   */
   private void heartbeat() throws RefusedException, IOException {
     if (group.scheduler().nanos() - heardNanos < HEARD_EVERY.toNanos()) return;
     heardNanos = group.scheduler().nanos();
@@ -303,7 +306,7 @@ public final class Execution {
         Reply.Done.class);
   }
 
-  /** Holds the point before the operation begins, and releases it at the end. */
+  /** Holds the point before the operation starts, and releases it at the end. */
   public <T extends WorkResult> T holding(Order order, Class<T> type)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     step("hold", () -> takeHold(order));
@@ -311,14 +314,14 @@ public final class Execution {
     try {
       result = carryOut(order, type);
     } catch (RefusedException | StoredRun.CancelledException e) {
-      letGo(order);
+      releaseHold(order);
       throw e;
     }
-    letGo(order);
+    releaseHold(order);
     return result;
   }
 
-  private void letGo(Order order)
+  private void releaseHold(Order order)
       throws RefusedException, StoredRun.CancelledException, InterruptedException {
     detached(
         "let go",

@@ -53,12 +53,15 @@ final class Expectations implements Witness {
     return volumes.get(name);
   }
 
-  /** Sets the test whether the image of an operation is a point already, even without an answer. */
+  /**
+   * Sets the predicate for whether an operation's image is already a point, even if no answer was
+   * sent.
+   */
   void committed(BiPredicate<String, String> test) {
     committed = test;
   }
 
-  /** Sets the test whether the run of an operation has ended because of a request to stop. */
+  /** Sets the predicate for whether an operation's run has ended because it was cancelled. */
   void cancelled(Predicate<String> test) {
     cancelled = test;
   }
@@ -94,7 +97,7 @@ final class Expectations implements Witness {
     return new Before(nanos.getAsLong(), epoch, revision, false);
   }
 
-  /** After the request, a point may be gone at any time, whatever the answer is. */
+  /** After the request, a point may disappear at any time, whatever the answer is. */
   private static void mayGo(VolumeModel volume, Command.Start start) {
     switch (start.work()) {
       case Work.DeletePoint delete -> volume.mayGo().add(delete.gid());
@@ -141,7 +144,7 @@ final class Expectations implements Witness {
     counts.merge(what, 1, Integer::sum);
   }
 
-  /** Number of refusals by code, and of the ways in which images and targets were continued. */
+  /** Counts of refusals by code, and of the ways in which images and targets were resumed. */
   Map<String, Integer> counts() {
     return counts;
   }
@@ -184,7 +187,7 @@ final class Expectations implements Witness {
     }
   }
 
-  /** Checks that the byte counts are possible. */
+  /** Checks that the byte counts are plausible. */
   private void counted(OperationReport report, WorkResult.BackedUp done) {
     long size = volumes.get(report.volume()).source().sizeBytes();
     boolean right =
@@ -220,7 +223,7 @@ final class Expectations implements Witness {
           "epoch %d of %s was given after %d".formatted(epoch, command.volume(), before.epoch()));
   }
 
-  // ---- images in transfer
+  // ---- images being transferred
 
   @Override
   public Before opened(String server, Message opening) {
@@ -229,8 +232,8 @@ final class Expectations implements Witness {
   }
 
   /**
-   * Only data of the same state of the source may be combined; without evidence, only those of one
-   * run.
+   * Data may be combined only if it comes from the same state of the source or, without evidence,
+   * from the same run.
    */
   private static String key(Message.OpenImage open) {
     return open.stamp().known() ? open.stamp().evidence() : open.operation();

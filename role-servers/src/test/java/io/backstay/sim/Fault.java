@@ -7,21 +7,21 @@ import java.util.Set;
 public enum Fault {
   /** A server dies between two of its operations, sometimes again soon after its restart. */
   DEATH,
-  /** A node loses power between two operations of one of its servers. */
+  /** A host loses power between two operations of one of its servers. */
   POWER_LOSS,
-  /** All nodes lose power at once. */
+  /** All hosts lose power at once. */
   BLACKOUT,
-  /** A server is stopped cleanly and started again. */
+  /** A server is stopped cleanly and restarted. */
   STOP,
-  /** A server does not run for a while, and then continues. */
+  /** A server is paused for a while, and then resumes. */
   PAUSE,
   /** The connections between two servers are reset. */
   CUT,
-  /** As CUT, and there are no new connections for a while. */
+  /** Like CUT, but no new connections are possible for a while. */
   PARTITION,
   /** Frames are delayed for a while. */
   DELAY,
-  /** A bit of a frame is changed in transfer. */
+  /** A bit of a frame is flipped in transit. */
   DAMAGE,
   /** A flush or sync fails once. */
   FLUSH_FAILURE,
@@ -31,21 +31,21 @@ public enum Fault {
   WRITE_ERROR,
   /** A disk is full for a while. */
   DISK_FULL,
-  /** A bit of a stored image changes. */
+  /** A bit of a stored image flips. */
   ROT,
-  /** The data of a source change. */
+  /** The data of a source changes. */
   SOURCE_CHANGE,
-  /** The clock of a node jumps forward. */
+  /** A host's clock jumps forward. */
   CLOCK_JUMP,
   /** A worker dies, and another one gets its runs. */
   WORKER_DEATH,
-  /** A worker does not answer, and another one gets its runs. Then the first one continues. */
+  /** A worker does not answer, and another one gets its runs. Then the first one resumes. */
   WORKER_SILENCE,
   /** A run is cancelled. */
   CANCEL,
-  /** A run is terminated without a message to it. */
+  /** A run is terminated without being notified. */
   TERMINATE,
-  /** A server is offline for minutes or hours. Its data are old when it comes back. */
+  /** A server is offline for minutes or hours. Its data is outdated when it returns. */
   ABSENCE,
   /** A proxy loses its disk. */
   DISK_LOSS;

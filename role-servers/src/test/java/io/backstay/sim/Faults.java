@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Executes each {@link Fault} in a group with plain volumes, and repairs it. */
+/** Injects each {@link Fault} into a group with plain volumes, and repairs it. */
 final class Faults extends GroupFaults {
   private static final Duration CLOCKS_AHEAD_MAX = Duration.ofDays(20);
 

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/** Executes the faults that are possible in any group, and repairs them. */
+/** Injects the faults that are possible in any group, and repairs them. */
 public abstract class GroupFaults implements Chaos.Striker {
   private static final long PLENTY = Long.MAX_VALUE;
 
@@ -64,10 +64,10 @@ public abstract class GroupFaults implements Chaos.Striker {
     }
   }
 
-  /** Executes a fault that depends on the kind of group. */
+  /** Injects a fault that depends on the kind of group. */
   protected abstract void happen(Fault fault, SimulatedServer server) throws IOException;
 
-  /** Executes the fault for a server or worker now. */
+  /** Injects the fault into a server or worker now. */
   @Override
   public final void strike(String name, Fault fault) {
     switch (fault) {
@@ -86,16 +86,16 @@ public abstract class GroupFaults implements Chaos.Striker {
     }
   }
 
-  /** As {@link #happen(Fault, SimulatedServer)}, for a planned fault. */
+  /** Like {@link #happen(Fault, SimulatedServer)}, for a scheduled fault. */
   protected abstract void strikeOther(String name, Fault fault);
 
-  /** All processes on the node die, and data that were not durable may be lost. */
+  /** All processes on the host die, and data that was not durable may be lost. */
   protected abstract void losePower(SimulatedNode node);
 
-  /** From now on, the disk of the node fails. */
+  /** Makes the host's disk fail from now on. */
   protected void befall(SimulatedNode node) {}
 
-  /** From now on, the disk of the node works again. */
+  /** Makes the host's disk work again. */
   protected void heal(SimulatedNode node) {
     node.disk().healFaults();
     node.disk().capacity(PLENTY);
@@ -128,8 +128,8 @@ public abstract class GroupFaults implements Chaos.Striker {
   }
 
   /**
-   * The worker does not answer: its runs are given to another one, or are ended and started again,
-   * without a message to it.
+   * The worker stops responding. Without being notified, it loses its runs to another worker, or
+   * they are terminated and restarted.
    */
   private void silence() {
     engine.pauseWorker(chaos.someTime(Duration.ofSeconds(8L << random.nextInt(6))));
@@ -233,7 +233,7 @@ public abstract class GroupFaults implements Chaos.Striker {
     return names;
   }
 
-  /** Any file of a server on the node, or at a user's path. */
+  /** Any file of a server on the host, or at a user's path. */
   private String anyPath(SimulatedNode node) throws IOException {
     List<String> paths = new ArrayList<>();
     paths.add(SimulatedNode.STATE);

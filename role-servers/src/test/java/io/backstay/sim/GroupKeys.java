@@ -34,8 +34,8 @@ import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
 /**
- * A CA with its two signing certificates. They are the same in each process: all use Ed25519, whose
- * signatures are deterministic and have a fixed length.
+ * A CA with its two signing certificates. They are identical in every process, because all use
+ * Ed25519, whose signatures are deterministic and have a fixed length.
  */
 public final class GroupKeys {
   public static final String GROUP = "sim";
@@ -66,8 +66,8 @@ public final class GroupKeys {
   }
 
   /**
-   * Checks each record of the catalog only once. Otherwise, the signatures would take a third of
-   * the time of a world.
+   * Verifies each catalog record only once. Otherwise, signatures would take a third of a world's
+   * run time.
    */
   public RecordCheck records() {
     return signed -> {
@@ -134,7 +134,7 @@ public final class GroupKeys {
     return generator.generateKeyPair();
   }
 
-  /** Not random, for keys that protect nothing. */
+  /** A deterministic generator, for keys that protect nothing. */
   private static final class NoChance extends SecureRandom {
     private static final long serialVersionUID = 1L;
     private final byte value;

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * Compares the disks with the servers' answers. This may be done at any moment: the data must exist
- * as soon as a server has confirmed them, and after any crash.
+ * as soon as a server has confirmed it, and after any crash.
  */
 final class Inspection {
   private final SimulatedGroup group;
@@ -216,7 +216,7 @@ final class Inspection {
 
   // ---- bytes
 
-  /** Compares all promised data on all disks. Done after a loss of power and at the end. */
+  /** Compares all promised data on all disks. Called after a power loss and at the end. */
   void bytes(SimulatedNode node) throws IOException {
     if (node.equals(group.archive().node())) storedImages();
     targets(node);
@@ -246,8 +246,8 @@ final class Inspection {
   }
 
   /**
-   * Checks the durable part of an incomplete image. If its source was written meanwhile, it may
-   * contain several moments. Then it never becomes a point.
+   * Checks the durable part of an incomplete image. If its source was written meanwhile, it may mix
+   * several moments, in which case it never becomes a point.
    */
   private void partial(VolumeModel volume, JsonNode partial) throws IOException {
     String evidence = partial.get("stamp").get("evidence").asText();
@@ -269,10 +269,10 @@ final class Inspection {
     }
   }
 
-  /** Checks the durable parts of the restores on a node. */
+  /** Checks the durable parts of the restores on a host. */
   private void targets(SimulatedNode node) throws IOException {
     for (String name : node.list("targets")) {
-      // The begin of a device is kept in a file of its own until the restore is complete.
+      // The start of a device is kept in a separate file until the restore is complete.
       if (name.endsWith(".tmp") || name.endsWith(".head")) continue;
       JsonNode record = node.metadata(name, "targets").orElseThrow();
       String path = record.get("path").asText();
@@ -331,14 +331,15 @@ final class Inspection {
     if (meta.isPresent())
       for (JsonNode image : meta.get().get("images")) {
         long gid = image.get("point").get("gid").asLong();
-        // The data of a deleted point stay for some days (rule U13).
+        // The data of a deleted point is kept for a few days (rule U13).
         if (!meta.get().path("deletedPoints").has(Long.toString(gid))) gids.add(gid);
       }
     return gids;
   }
 
   /**
-   * There are no files that are missing in the metadata, and nothing runs any more (invariant 6).
+   * Checks that the metadata accounts for every file, and that nothing is still running (invariant
+   * 6).
    */
   void steady() throws IOException {
     nothingRuns();

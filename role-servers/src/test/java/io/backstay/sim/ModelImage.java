@@ -17,7 +17,7 @@ final class ModelImage {
     this.ranges = ranges;
   }
 
-  /** Random data with zeroes between them: single blocks, whole ranges and long parts. */
+  /** Random data interspersed with zeroes: single blocks, whole ranges and long stretches. */
   static ModelImage random(long sizeBytes, RandomGenerator random) {
     byte[][] ranges = new byte[(int) ((sizeBytes + RANGE_BYTES - 1) / RANGE_BYTES)][];
     double zeroRanges = random.nextDouble() * 0.6;
@@ -63,7 +63,7 @@ final class ModelImage {
     return new ModelImage(sizeBytes, next);
   }
 
-  /** New content for a range: other blocks, or zeroes. */
+  /** New content for a range: different blocks, or zeroes. */
   byte[] changed(int i, RandomGenerator random) {
     byte[] range = ranges[i].clone();
     int at = random.nextInt((range.length + BLOCK_BYTES - 1) / BLOCK_BYTES) * BLOCK_BYTES;
@@ -79,7 +79,7 @@ final class ModelImage {
     return true;
   }
 
-  /** Whether the block with this byte has any data. */
+  /** Whether the block containing this byte has any data. */
   boolean hasDataAt(long offset) {
     byte[] range = ranges[(int) (offset / RANGE_BYTES)];
     int from = (int) (offset % RANGE_BYTES) / BLOCK_BYTES * BLOCK_BYTES;

@@ -132,15 +132,16 @@ final class Scripts {
     if (servers.isEmpty())
       throw new RefusedException(RefusalCode.ALREADY_EXISTS, "there is " + source.name());
     ProtectionRecord record =
-        new ProtectionRecord(
-            1,
-            source.name(),
-            VolumeKind.PLAIN,
-            source.sizeBytes(),
-            source.path(),
-            "s0",
-            List.of("a0"),
-            "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(source.name())
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(source.sizeBytes())
+            .device(source.path())
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
     return new AddPlan(existing.orElse(record), servers, existing.isPresent());
   }
 

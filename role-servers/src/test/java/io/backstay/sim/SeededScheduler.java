@@ -18,15 +18,15 @@ import java.util.random.RandomGeneratorFactory;
  * Runs virtual threads one at a time, on the thread that calls {@link #step}. Each time one of them
  * waits, the seed chooses the next one.
  *
- * <p><b>Time.</b> It stands still while any thread can run, and otherwise jumps to the next event.
- * So a simulated day takes only as long as its events, and no wait is ever too short.
+ * <p><b>Time.</b> Time stands still while any thread can run, and otherwise jumps to the next
+ * event. So a simulated day takes only as long as its events, and no wait is ever too short.
  *
  * <p><b>Death.</b> {@link #kill} removes all threads of a process at once: none of them ever runs
  * again, not even its finally blocks, as with SIGKILL.
  *
  * <p><b>External events.</b> The JDK wakes threads that were notified ({@code Object.notify}) from
  * its own thread, at any time. {@link #settle} waits for this and runs these threads first, so that
- * the result does not depend on that time. A thread must not hold a monitor while it waits for
+ * the result does not depend on that timing. A thread must not hold a monitor while it waits for
  * anything else.
  */
 public final class SeededScheduler {
@@ -36,7 +36,7 @@ public final class SeededScheduler {
    */
   private static final long HUNG_NANOS = 60_000_000_000L;
 
-  /** An action at a given time, unless it is cancelled before. */
+  /** An action scheduled for a given time, unless it is cancelled first. */
   static final class Event implements Comparable<Event> {
     private final long atNanos;
     private final long number;
@@ -118,7 +118,7 @@ public final class SeededScheduler {
     return current != null;
   }
 
-  /** Exceptions that ended threads. */
+  /** Exceptions that terminated threads. */
   public List<Throwable> escaped() {
     return List.copyOf(escaped);
   }
@@ -139,8 +139,8 @@ public final class SeededScheduler {
     try {
       body.run();
     } catch (Throwable e) {
-      // All exceptions are recorded. Even an Error ends only its own thread, and may be the error
-      // that a simulation looks for.
+      // All exceptions are recorded. Even an Error terminates only its own thread, and may be the
+      // bug that the simulation is looking for.
       escaped.add(e);
       trace.line(nanos, current.toString(), "escaped: " + e);
     }
@@ -152,7 +152,7 @@ public final class SeededScheduler {
   }
 
   /**
-   * As {@link #at}, for a thread that may cancel it. It does not run if the thread's process is
+   * Like {@link #at}, for a thread that may cancel it. It does not run if the thread's process is
    * dead.
    */
   Event event(long atNanos, SimulatedThread thread, Runnable action) {
@@ -165,7 +165,7 @@ public final class SeededScheduler {
     return event;
   }
 
-  /** Lets the running thread wait. */
+  /** Puts the running thread to sleep. */
   public void sleep(long sleepNanos) throws InterruptedException {
     new SimulatedGate(this).await(java.time.Duration.ofNanos(sleepNanos));
   }
@@ -176,8 +176,8 @@ public final class SeededScheduler {
   }
 
   /**
-   * None of its threads ever runs again. If the running thread is one of them, it must end in
-   * {@link #parkForever}.
+   * Kills the process: none of its threads ever runs again. If the running thread is one of them,
+   * it must end in {@link #parkForever}.
    */
   public void kill(SimulatedProcess process) {
     process.die();
@@ -206,7 +206,7 @@ public final class SeededScheduler {
     events.clear();
   }
 
-  /** Stops all threads of the process for this time. */
+  /** Suspends all threads of the process for this long. */
   public void pause(SimulatedProcess process, long pauseNanos) {
     process.pauseUntil(nanos + pauseNanos);
     at(nanos + pauseNanos, () -> {});
@@ -320,8 +320,8 @@ public final class SeededScheduler {
 
   /**
    * Called by the JDK's code when a thread can run: by the running thread, or from outside. It must
-   * not throw: an exception would end the JDK's thread, and then no thread of this JVM would ever
-   * be notified again.
+   * not throw: an exception would terminate the JDK's thread, and then no thread of this JVM would
+   * ever be notified again.
    */
   private void submitted(Runnable continuation) {
     Thread here = Thread.currentThread();
@@ -353,7 +353,7 @@ public final class SeededScheduler {
     if (thread != null && !thread.process().isDead()) runnable.add(thread);
   }
 
-  /** The stacks of all threads, for people. */
+  /** The stacks of all threads, in readable form. */
   public String stacks() {
     StringBuilder all = new StringBuilder();
     threads.values().stream()

@@ -9,9 +9,9 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Many simulations, one seed each: {@code --seeds N [--seed S] [--log | --flow [--short]]
- * [--verbose]}. Prints one line for each failure, with the command to repeat it, and a summary. The
- * exit code is 1 if one failed. {@code --log}: only one logged volume instead of a whole group,
+ * Runs many simulations, one seed each: {@code --seeds N [--seed S] [--log | --flow [--short]]
+ * [--verbose]}. Prints one line for each failure, with the command to reproduce it, and a summary.
+ * The exit code is 1 if any failed. {@code --log}: only one logged volume instead of a whole group,
  * which takes a hundredth of the time. {@code --flow}: whole groups with continuous backup; with
  * {@code --short}, shorter ones, as in CI.
  */

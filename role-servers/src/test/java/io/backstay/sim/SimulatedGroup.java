@@ -2,8 +2,6 @@ package io.backstay.sim;
 
 import io.backstay.archive.ArchiveService;
 import io.backstay.catalog.CatalogService;
-import io.backstay.log.LogSettings;
-import io.backstay.log.MemoryDoor;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -22,6 +20,8 @@ import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.space.ReservedDirectory;
 import io.backstay.storage.StorageService;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.MemoryDoor;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
@@ -43,11 +43,11 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * The servers of a group, each the real service on the disks of its node, and a supervisor that
+ * The servers of a group, each the real service on the disks of its host, and a supervisor that
  * restarts dead ones.
  */
 public final class SimulatedGroup {
-  /** A server with its own node. */
+  /** A server with its own host. */
   public record Seat(String node, Role role, String name) {}
 
   /** A second storage, s1, receives restores. */
@@ -64,10 +64,10 @@ public final class SimulatedGroup {
   /** Small, so that a full disk sometimes uses all of it. */
   private static final long RESERVED_BYTES = 256 << 10;
 
-  /** Few, because each new process allocates them. */
+  /** Only a few, because every new process allocates them. */
   private static final int BUFFERS_LOGGED = 4;
 
-  /** More than the log between two cuts by size of {@link #LOGS}, plus one pack. */
+  /** More than the log between two size-triggered cuts of {@link #LOGS}, plus one pack. */
   private static final int INTERVAL_BYTES_MAX = 1 << 20;
 
   /** Small, so that a few writes make a long history. */
@@ -98,11 +98,11 @@ public final class SimulatedGroup {
   private final List<SimulatedServer> servers = new ArrayList<>();
   private final Map<String, MemoryDoor> doors = new HashMap<>();
 
-  /** Whether its volumes have logs. Then its archives also serve exports. */
+  /** Whether the group's volumes have logs. If so, its archives also serve exports. */
   private final boolean logged;
 
   /**
-   * @param beforeDisk called with the node and the operation before each disk operation
+   * @param beforeDisk called with the host and the operation before each disk operation
    */
   public SimulatedGroup(
       SeededScheduler scheduler,
@@ -283,7 +283,7 @@ public final class SimulatedGroup {
     return server("a0");
   }
 
-  /** The servers as seen by another one, which has a copy of the catalog on its own disk. */
+  /** The servers as seen by another server, which has a copy of the catalog on its own disk. */
   private RemoteServers remote(Peer self, SimulatedServer.Life life) throws IOException {
     GroupDialer dialer =
         new GroupDialer(
@@ -354,7 +354,7 @@ public final class SimulatedGroup {
     onBegin.accept(server.name());
   }
 
-  /** Tells the supervisor that a server died. It is restarted after a while. */
+  /** Notifies the supervisor that a server died. The server is restarted after a while. */
   void died(SimulatedServer server) {
     long delay = random.nextLong(1_000_000, RESTART_NANOS_MAX);
     scheduler.at(scheduler.nanos() + delay, server::start);

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
-/** A machine: its disks, its clock and its servers. */
+/** A host: its disks, its clock and its servers. */
 public final class SimulatedNode {
   public static final String STATE = "/state";
 
@@ -70,12 +70,12 @@ public final class SimulatedNode {
     clockAheadNanos += nanos;
   }
 
-  /** Number of power losses of this node. */
+  /** Number of power losses on this host. */
   public int powerLosses() {
     return losses;
   }
 
-  /** All servers die. Data that were not durable may be lost. */
+  /** All servers die. Data that was not durable may be lost. */
   public void losePower(RandomGenerator random) {
     losses++;
     servers.forEach(SimulatedServer::die);
@@ -107,7 +107,7 @@ public final class SimulatedNode {
     }
   }
 
-  /** Names in a directory below the state; none if the directory does not exist. */
+  /** Names in a directory below the state directory; empty if the directory does not exist. */
   public List<String> list(String... path) throws IOException {
     return look(mount -> {
       Optional<Directory> directory = directory(mount, path);
@@ -198,7 +198,7 @@ public final class SimulatedNode {
     });
   }
 
-  /** Creates a file or block device of zeroes. */
+  /** Creates a file or block device filled with zeroes. */
   public void make(String path, boolean blockDevice, long sizeBytes) throws IOException {
     if (blockDevice) disk.addBlockDevice(path, sizeBytes);
     else

@@ -1,6 +1,6 @@
 package io.backstay.sim;
 
-/** One simulated process. Each of its threads belongs to it. */
+/** One simulated process, which owns its threads. */
 public final class SimulatedProcess {
   private final String name;
   private boolean dead;

@@ -18,7 +18,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** A server of the group. Its disk stays when its process dies. */
+/** A server of the group. Its disk survives the death of its process. */
 public final class SimulatedServer {
   /** Creates the role of a new process. */
   interface Make {
@@ -37,7 +37,7 @@ public final class SimulatedServer {
   private Optional<RoleService> service = Optional.empty();
   private Optional<String> failedStart = Optional.empty();
   private boolean stopping;
-  private long awayUntilNanos;
+  private long outageEndNanos;
   private long servesSinceNanos;
   private int lives;
 
@@ -74,7 +74,7 @@ public final class SimulatedServer {
     return service.isPresent();
   }
 
-  /** Whether it has accepted connections for at least this time. */
+  /** Whether it has accepted connections for at least this long. */
   public boolean servesSince(Duration duration) {
     if (!isServing()) return false;
     long paused = process().map(SimulatedProcess::pausedUntilNanos).orElse(0L);
@@ -96,7 +96,7 @@ public final class SimulatedServer {
   }
 
   public void start() {
-    if (isAlive() || group.scheduler().nanos() < awayUntilNanos) return;
+    if (isAlive() || group.scheduler().nanos() < outageEndNanos) return;
     SimulatedProcess process = new SimulatedProcess(name() + "." + ++lives);
     Life begun =
         new Life(
@@ -149,7 +149,7 @@ public final class SimulatedServer {
         Stability.UNKNOWN);
   }
 
-  /** Kills the process as SIGKILL does. The supervisor starts it again. */
+  /** Kills the process as SIGKILL does. The supervisor restarts it. */
   public void die() {
     if (life.isEmpty()) return;
     Life ended = life.get();
@@ -166,20 +166,20 @@ public final class SimulatedServer {
     return stopping;
   }
 
-  /** It dies and stays offline for at least this time. */
-  public void leave(long awayNanos) {
-    awayUntilNanos = group.scheduler().nanos() + awayNanos;
+  /** Kills the server and keeps it offline for at least this long. */
+  public void leave(long outageNanos) {
+    outageEndNanos = group.scheduler().nanos() + outageNanos;
     die();
-    group.scheduler().at(awayUntilNanos, this::start);
+    group.scheduler().at(outageEndNanos, this::start);
   }
 
-  /** It restarts now if it was offline. */
+  /** Restarts the server now if it is offline. */
   public void comeBack() {
-    awayUntilNanos = 0;
+    outageEndNanos = 0;
     start();
   }
 
-  /** Stops the process as SIGTERM does: its operations reach a steady state before it ends. */
+  /** Stops the process as SIGTERM does: its operations reach a steady state before it exits. */
   public void stopInOrder() {
     if (service.isEmpty() || stopping) return;
     stopping = true;

@@ -1,6 +1,6 @@
 package io.backstay.sim;
 
-/** A virtual thread of a simulated process. Numbers are in the order of the forks. */
+/** A virtual thread of a simulated process. Threads are numbered in fork order. */
 public record SimulatedThread(long number, SimulatedProcess process, Thread thread) {
   Runnable continuation() {
     return VirtualThreads.continuation(thread);

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 
 /** The time of one process in a simulation. */
 public final class SimulatedTime implements Time {
-  /** The begin of each simulation. */
+  /** The start time of every simulation. */
   public static final Instant BEGIN = Instant.parse("2026-03-01T00:00:00Z");
 
   private final SeededScheduler scheduler;
@@ -18,8 +18,7 @@ public final class SimulatedTime implements Time {
   private final RandomGenerator random;
 
   /**
-   * @param wallClockAhead difference between the clock of its node and the true time, in
-   *     nanoseconds
+   * @param wallClockAhead difference between its host's clock and the true time, in nanoseconds
    */
   public SimulatedTime(
       SeededScheduler scheduler, SimulatedProcess process, LongSupplier wallClockAhead) {

@@ -17,8 +17,8 @@ import java.util.random.RandomGenerator;
  * hold.
  *
  * <pre>
- *   volumes are added           servers die, disks fail, networks break, workers fall silent ...
- *   users start runs            meanwhile; answers are remembered, durable data are compared
+ *   volumes are added           servers die, disks fail, networks break, workers hang ...
+ *   users start runs            meanwhile; answers are remembered, durable data is compared
  *   everything heals            every run must end, everything must be steady
  *   the last check              each point is restored, verified, and compared byte for byte
  * </pre>
@@ -103,7 +103,7 @@ final class Simulation {
     return simulation.turn(simulation::live);
   }
 
-  /** Runs a world that has only the faults of the story, to test one thing. */
+  /** Runs a world whose only faults are those in the story, to test one thing. */
   static Result tell(long seed, Story story) {
     Simulation simulation = new Simulation(seed, Optional.empty());
     return simulation.turn(() -> {
@@ -154,7 +154,7 @@ final class Simulation {
         if (scheduler.steps() > STEPS_MAX) throw new Violation("9", "it has no end");
       }
     } catch (Throwable e) {
-      // Any exception counts as an error found with this seed.
+      // Any exception counts as a bug found with this seed.
       failure = Optional.of(e);
     } finally {
       scheduler.abandonAll();
@@ -198,8 +198,8 @@ final class Simulation {
   }
 
   /**
-   * Plans an action before the given operation of a server or worker, after some of them were
-   * skipped.
+   * Schedules an action before the given operation of a server or worker, after skipping some
+   * occurrences.
    */
   void before(String name, String operation, int skipped, Runnable action) {
     chaos.before(name, operation, skipped, action);
@@ -327,7 +327,7 @@ final class Simulation {
     }
   }
 
-  /** Restores everything that can be restored once more. */
+  /** Restores every restorable point one last time. */
   private void lastCheck() throws IOException, InterruptedException {
     for (VolumeModel volume : expectations.volumes().values()) {
       StoredRun backup = users.backUp(volume);

@@ -2,7 +2,7 @@ package io.backstay.sim;
 
 import io.backstay.model.Refusal;
 
-/** The way in which a run ended. */
+/** How a run ended. */
 public sealed interface SimulationResult {
   record Done(Object result) implements SimulationResult {}
 
@@ -10,6 +10,6 @@ public sealed interface SimulationResult {
 
   record Cancelled() implements SimulationResult {}
 
-  /** Ended from outside, without a message to the run. */
+  /** Terminated externally, without the run being notified. */
   record Terminated() implements SimulationResult {}
 }

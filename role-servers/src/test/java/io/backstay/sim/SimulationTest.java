@@ -18,18 +18,21 @@ class SimulationTest {
   private static final int IN_FIXED_SET = 30;
   private static final int SEEDS = 5000;
 
-  /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
+  /**
+   * Different seeds from those of {@code ./backstay simulate}, so that the two together find more
+   * bugs.
+   */
   private static final long FIRST = 1_000_000;
 
   @Sampled
   @Test
-  void whateverGoesWrongEveryByteComesBackAndEverythingComesToAnEnd() {
+  void everyByteIsRestoredAndAllWorkFinishesDespiteFaults() {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(SimulationTest::live);
   }
 
   @Extra
   @Test
-  void theSameSeedIsTheSameWorldBitForBit() {
+  void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 1; seed <= 10; seed++) {
       Simulation.Result once = live(seed);
       Simulation.Result again = live(seed);
@@ -42,7 +45,7 @@ class SimulationTest {
   }
 
   @Test
-  void otherSeedsAreOtherWorlds() {
+  void differentSeedsGiveDifferentSimulations() {
     assertThat(live(1).hash()).isNotEqualTo(live(2).hash());
   }
 

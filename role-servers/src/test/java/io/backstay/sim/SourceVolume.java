@@ -59,7 +59,7 @@ final class SourceVolume {
     return versions.getLast();
   }
 
-  /** Changes several places of the source at the same moment. The change is durable at once. */
+  /** Changes several parts of the source at the same moment. The change is durable immediately. */
   void change(RandomGenerator random, long nanos) throws IOException {
     ModelImage image = now().image();
     for (int i = random.nextInt(3); i >= 0; i--) {

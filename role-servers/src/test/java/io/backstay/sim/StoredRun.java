@@ -13,7 +13,7 @@ public final class StoredRun {
     Object run(Execution steps) throws RefusedException, CancelledException, InterruptedException;
   }
 
-  /** The run was asked to stop, and ends. */
+  /** Thrown when the run stops because it was cancelled. */
   public static final class CancelledException extends Exception {
     private static final long serialVersionUID = 1L;
   }
@@ -71,7 +71,7 @@ public final class StoredRun {
     return beganNanos;
   }
 
-  /** The time of its end; infinite while it is running. */
+  /** The time at which the run ended; infinite while it is running. */
   public long endedNanos() {
     return endedNanos;
   }
@@ -100,7 +100,7 @@ public final class StoredRun {
     return attempt;
   }
 
-  /** Called when a worker takes over the run: all earlier attempts are invalid. */
+  /** Called when a worker takes over the run: all earlier attempts become invalid. */
   long nextAttempt() {
     return ++attempt;
   }

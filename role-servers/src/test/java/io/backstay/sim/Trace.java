@@ -25,7 +25,7 @@ public final class Trace {
   private long hash = 0xcbf29ce484222325L;
 
   /**
-   * @param listener gets each line at once, for people who repeat a seed
+   * @param listener receives each line immediately, for debugging a seed
    */
   public Trace(Optional<Consumer<String>> listener) {
     this.listener = listener;
@@ -42,7 +42,7 @@ public final class Trace {
     note(nanos, who, what);
   }
 
-  /** Adds a line that does not count for the hash, because it may differ without a meaning. */
+  /** Adds a line that is excluded from the hash, because it may vary in insignificant ways. */
   void note(long nanos, String who, String what) {
     Line line = new Line(nanos, who, what);
     last.add(line);

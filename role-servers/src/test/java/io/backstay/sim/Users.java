@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/** Start random runs and check their results. */
+/** Simulated users who start random runs and check their results. */
 final class Users {
   private final SimulatedGroup group;
   private final Engine engine;
@@ -81,7 +81,7 @@ final class Users {
     return volumes.get(random.nextInt(volumes.size()));
   }
 
-  /** Usually an existing one, and more often an old one than the newest. */
+  /** Picks a gid: usually an existing one, and more often an old one than the newest. */
   private long anyGid(List<Long> gids) {
     if (gids.isEmpty() || random.nextInt(20) == 0) return random.nextInt(5);
     int many = gids.size() > 1 && random.nextBoolean() ? gids.size() - 1 : gids.size();
@@ -137,7 +137,7 @@ final class Users {
     return run;
   }
 
-  /** Restores to a path of another restore, which may still be running. */
+  /** Restores to the path of another restore, which may still be running. */
   private void restoreAgain(VolumeModel volume, long gid) throws InterruptedException {
     if (restores.isEmpty()) return;
     BegunRestore begun = restores.get(random.nextInt(restores.size()));
@@ -161,7 +161,7 @@ final class Users {
             volume.name(), gid, target.onto(), target.path(), overwrite, anyRate(volume)));
   }
 
-  /** A rate that is slow enough for faults, or no limit. */
+  /** A rate slow enough to leave time for faults, or no limit. */
   private long anyRate(VolumeModel volume) {
     if (random.nextInt(4) == 0) return 0;
     double seconds = Math.exp(random.nextDouble() * 5 - 2);
@@ -221,7 +221,7 @@ final class Users {
   private StoredRun ended(StoredRun run, long gid) throws InterruptedException, IOException {
     run.await();
     verdicts.check(run, gid);
-    // The run was ended from outside, so it is started again.
+    // The run was terminated externally, so it is restarted.
     boolean again = run.outcome().orElseThrow() instanceof SimulationResult.Terminated;
     if (again && run.kind() == OperationKind.FULL_BACKUP && random.nextInt(4) > 0)
       backUp(expectations.volume(run.volume()));

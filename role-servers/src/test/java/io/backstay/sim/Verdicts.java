@@ -26,7 +26,7 @@ final class Verdicts {
     this.chaos = chaos;
   }
 
-  /** Another run restores to the same path. It may come first. */
+  /** Another run restores to the same path. It may get there first. */
   void sharesItsTarget(StoredRun restore) {
     sharing.add(restore);
   }
@@ -88,7 +88,7 @@ final class Verdicts {
       may.add(RefusalCode.UNKNOWN_VOLUME);
     if (cleared) may.add(RefusalCode.UNKNOWN_VOLUME);
     if (everZombies()) {
-      // Operations of an ended run may still be running when the next one begins.
+      // Operations of a finished run may still be running when the next run starts.
       may.add(RefusalCode.WRONG_STATE);
       may.add(RefusalCode.HELD);
     }
@@ -137,7 +137,7 @@ final class Verdicts {
     return may;
   }
 
-  /** Whether the point existed when the run began. */
+  /** Whether the point existed when the run started. */
   private static boolean wasThere(VolumeModel volume, long gid, StoredRun run) {
     PointModel point = volume.points().get(gid);
     return point != null && point.seenNanos() <= run.beganNanos();
@@ -158,7 +158,7 @@ final class Verdicts {
     return io.backstay.model.Exclusion.reserves(kind);
   }
 
-  /** Whether there may be workers or operations of ended runs. */
+  /** Whether workers or operations of finished runs may still be active. */
   private boolean everZombies() {
     return chaos.counts().containsKey(Fault.TERMINATE)
         || chaos.counts().containsKey(Fault.WORKER_SILENCE)

@@ -16,7 +16,7 @@ final class VirtualThreads {
   private static final Method AFTER_DONE;
   private static final Field STATE;
 
-  /** The thread had to wait for a monitor and has got it, but does not run yet. */
+  /** The thread had to wait for a monitor and has acquired it, but is not running yet. */
   private static final int UNBLOCKED = 14;
 
   /** The thread waits in {@code Object.wait}. */
@@ -65,8 +65,8 @@ final class VirtualThreads {
   }
 
   /**
-   * Whether the thread has just stopped for a reason for which simulated code never waits: a held
-   * monitor or a real time.
+   * Whether the thread has just blocked on something that simulated code never waits for: a held
+   * monitor or a real-time timeout.
    */
   static boolean waitsForTheJdk(Thread thread) {
     try {
@@ -90,7 +90,7 @@ final class VirtualThreads {
   }
 
   /**
-   * Makes the JDK forget an unmounted thread. None of its code runs any more, not even finally or
+   * Makes the JDK forget an unmounted thread. None of its code runs again, not even finally or
    * catch.
    */
   static void abandon(Thread thread) {

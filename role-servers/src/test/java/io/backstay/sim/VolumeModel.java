@@ -14,9 +14,9 @@ final class VolumeModel {
   record Claim(String key, String operation, long upTo) {}
 
   /**
-   * Stored bits of a point were changed.
+   * Stored bits of a point were flipped.
    *
-   * @param matters whether each reader of the point must find this
+   * @param matters whether every reader of the point must detect this
    */
   record Rot(long sinceNanos, boolean matters) {}
 
@@ -64,7 +64,7 @@ final class VolumeModel {
     return clears;
   }
 
-  /** Gids with changed stored bits. */
+  /** Gids with flipped bits on disk. */
   Set<Long> rotten() {
     return rotten.keySet();
   }
@@ -73,7 +73,7 @@ final class VolumeModel {
     rotten.put(gid, new Rot(nanos, matters));
   }
 
-  /** Whether a reader that begins at this moment must find the damage. */
+  /** Whether a reader that starts at this moment must detect the damage. */
   boolean mustBeFoundRotten(long gid, long fromNanos) {
     Rot rot = rotten.get(gid);
     return rot != null && rot.matters() && rot.sinceNanos() <= fromNanos;

@@ -7,12 +7,12 @@ import io.backstay.wire.Reply;
 import java.util.List;
 
 /**
- * Gets all requests to servers and their answers at the moment when they are sent, even if an
- * answer is lost.
+ * Sees every request to a server and every answer at the moment it is sent, even if the answer is
+ * then lost.
  */
 public interface Witness {
   /**
-   * The knowledge at the time of a request. It is passed on with the answer.
+   * What was known at the time of a request. It is passed on with the answer.
    *
    * @param epoch the highest epoch that the server had accepted
    * @param revision the highest reported revision of the catalog

@@ -13,7 +13,7 @@ import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 class DiskUseTest {
-  /** Rule G3. A busy volume takes less than one inode a second, which must not be rounded away. */
+  /** Rule G3. A busy volume uses less than one inode per second, which must not be rounded away. */
   @Test
   void theForecastCountsInodes() throws IOException {
     MemoryDisk disk = new MemoryDisk();

@@ -22,7 +22,7 @@ class FillRateTest {
   }
 
   @Test
-  void aSteadyGrowthIsFoundAndForgottenWithinMinutes() {
+  void steadyGrowthIsDetectedAndForgottenWithinMinutes() {
     assertThat(rate.bytesPerSecond()).isZero();
     run(5, 0);
     assertThat(rate.bytesPerSecond()).as("the first size is no growth").isZero();
@@ -35,14 +35,14 @@ class FillRateTest {
   }
 
   @Test
-  void aBurstCountsForItsPartOfAMinute() {
+  void aBurstIsAveragedOverAMinute() {
     run(300, 0);
     run(5, 12_000);
     assertThat(rate.bytesPerSecond()).isBetween(900L, 1000L);
   }
 
   @Test
-  void twoSamplesAtOnceChangeNothing() {
+  void twoSimultaneousSamplesChangeNothing() {
     run(60, 1000);
     long before = rate.bytesPerSecond();
     rate.sample(bytes + 1_000_000, nanos);

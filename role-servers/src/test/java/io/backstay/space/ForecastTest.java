@@ -24,7 +24,7 @@ class ForecastTest {
   }
 
   @Test
-  void theFirstSecondsSayNothing() {
+  void thereIsNoForecastInTheFirstSeconds() {
     assertThat(forecast.growth(true)).isZero();
     run(25, 1000, 0);
     assertThat(forecast.growth(true)).isZero();
@@ -33,29 +33,32 @@ class ForecastTest {
   }
 
   @Test
-  void whatGoesAsFastAsItComesIsNeverFull() {
+  void aStoreThatDrainsAsFastAsItFillsIsNeverFull() {
     run(900, 1000, 1000);
     assertThat(Forecast.secondsToFull(1 << 20, forecast.growth(false))).isEmpty();
     assertThat(forecast.bytesPerSecond()).isEqualTo(1000);
   }
 
-  /** The minutes before, when everything could leave, do not make the forecast too optimistic. */
+  /**
+   * The earlier minutes, when everything was still draining, do not make the forecast too
+   * optimistic.
+   */
   @Test
-  void fromTheMomentWhenNothingGoesAnyMoreTheForecastIsRight() {
+  void theForecastIsCorrectAsSoonAsDrainingStops() {
     run(900, 1000, 1000);
     run(5, 1000, 0);
     assertThat(Forecast.secondsToFull(3_600_000, forecast.growth(true))).contains(3600L);
   }
 
   @Test
-  void whatDoesNotFillAnyMoreIsNeverFull() {
+  void aStoreThatHasStoppedFillingIsNeverFull() {
     run(600, 1000, 0);
     run(125, 1000, 1000);
     assertThat(Forecast.secondsToFull(1 << 20, forecast.growth(false))).isEmpty();
   }
 
   @Test
-  void aBurstChangesItByLittleAndIsForgotten() {
+  void aBurstBarelyChangesTheForecastAndIsForgotten() {
     run(900, 1000, 0);
     run(5, 10_000, 0);
     assertThat(forecast.growth(true)).isBetween(1050L, 1100L);
@@ -64,7 +67,7 @@ class ForecastTest {
   }
 
   @Test
-  void whatIsOverfullIsFullNow() {
+  void anOverfullStoreIsFullNow() {
     assertThat(Forecast.secondsToFull(-5, 1)).contains(0L);
   }
 }

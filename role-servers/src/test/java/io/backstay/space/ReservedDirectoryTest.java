@@ -57,7 +57,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void metadataIsWrittenOnAFullDiskUntilAllThatIsReservedIsUsed() throws IOException {
+  void metadataIsWrittenOnAFullDiskUntilTheReserveIsExhausted() throws IOException {
     Directory directory = create();
     fillUp();
     for (int i = 0; i < 10; i++) directory.publish("state" + i, some(RESERVED / 16));
@@ -71,7 +71,7 @@ class ReservedDirectoryTest extends DirectoryContract {
 
   /** Rules X11 and G3. */
   @Test
-  void withoutFreeInodesMetadataIsWrittenButNoDiff() throws IOException {
+  void metadataButNoDiffIsWrittenWithoutFreeInodes() throws IOException {
     disk.inodes(500);
     Directory directory = create();
     for (int i = 0; others.inodes().orElseThrow().free() > 0; i++) others.append("f" + i).close();
@@ -85,7 +85,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void whatIsAppendedOnAFullDiskIsThereOnce() throws IOException {
+  void dataAppendedOnAFullDiskIsStoredOnce() throws IOException {
     Directory directory = create();
     try (AppendFile log = directory.append("log")) {
       log.append(ByteBuffer.wrap(new byte[100]));
@@ -96,7 +96,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void imagesAndDiffsUseNothingOfIt() throws IOException {
+  void imagesAndDiffsDoNotUseTheReserve() throws IOException {
     Directory directory = create();
     try (BlockDevice image = directory.createDevice("image", 4 * MIB)) {
       fillUp();
@@ -106,7 +106,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void whatFreesSpaceLeavesHalfOfItForMetadata() throws IOException {
+  void workThatFreesSpaceLeavesHalfTheReserveForMetadata() throws IOException {
     Directory directory = create();
     try (BlockDevice image = directory.relief().createDevice("image", 4 * MIB)) {
       fillUp();
@@ -117,7 +117,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void bulkStopsWhileThereIsRoomForTheRest() throws IOException {
+  void bulkWritesStopWhileThereIsStillSpaceForOtherData() throws IOException {
     Directory directory = create();
     directory.requireRoom(10 * MIB);
     try (AppendFile file = others.append("file")) {
@@ -130,7 +130,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void whatWasUsedIsReservedAgainWhenThereIsRoom() throws IOException {
+  void theReserveIsRefilledWhenSpaceIsFreed() throws IOException {
     Directory directory = create();
     long reserved = directory.metadataBytes() - directory.usableBytes();
     assertThat(reserved).isEqualTo(RESERVED);
@@ -143,7 +143,7 @@ class ReservedDirectoryTest extends DirectoryContract {
   }
 
   @Test
-  void aServerStartsOnAFullDiskWithWhatIsLeft() throws IOException {
+  void aServerStartsOnAFullDiskWithTheRemainingReserve() throws IOException {
     create();
     fillUp();
     Directory directory = afterProcessDeath();
@@ -151,7 +151,7 @@ class ReservedDirectoryTest extends DirectoryContract {
     assertThat(directory.read("state")).hasSize(RESERVED / 4);
   }
 
-  /** Only if no space could ever be reserved. */
+  /** This happens only if no space could ever be reserved. */
   @Test
   void aServerStartsOnADiskThatWasFullBefore() throws IOException {
     disk.directory("/server").child("below");

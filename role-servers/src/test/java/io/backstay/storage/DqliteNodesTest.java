@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Only an operator can exchange the directory of a dqlite node (rules K5, P22). */
+/** Only an operator can swap the directory of a dqlite node (rules K5, P22). */
 class DqliteNodesTest {
   private static final Signed GRANT =
       new Signed(Bytes.of(new byte[1]), Bytes.of(new byte[1]), Bytes.of(new byte[1]));
@@ -52,15 +52,17 @@ class DqliteNodesTest {
   }
 
   @Test
-  void withoutAnApprovalForExactlyThisNothingIsRenamed() {
+  void nothingIsRenamedWithoutAnExactApproval() {
     assertRefused(aside("s0", Optional.empty()), RefusalCode.GRANT_REQUIRED);
     assertRefused(aside("s0", Optional.of(GRANT)), RefusalCode.NOT_AUTHORISED);
     assertRefused(aside("s1", Optional.of(GRANT)), RefusalCode.BAD_INPUT);
   }
 
-  /** The approval ends with the run, and the answer to its last step may be lost (rule U2). */
+  /**
+   * The approval expires when the run ends, and the answer to its last step may be lost (rule U2).
+   */
   @Test
-  void withoutAnApprovalOnlyWhatIsDoneCanBeRepeated() throws Exception {
+  void onlyCompletedStepsCanBeRepeatedWithoutAnApproval() throws Exception {
     approved = Path.of("/elsewhere");
     var install = new DqliteCommand.InstallDqlite(directory.toString(), "run1");
     new DqliteNodes("s0", (_, _, _, _, _) -> null, _ -> false).answer(install);

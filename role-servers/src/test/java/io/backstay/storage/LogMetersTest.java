@@ -2,6 +2,7 @@ package io.backstay.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.wire.Reply;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
@@ -13,7 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The metrics about the transfer of a storage's logs. */
+/** Metrics for the transfer of a storage's logs. */
 class LogMetersTest {
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
@@ -21,7 +22,7 @@ class LogMetersTest {
   private final LogMeters meters = new LogMeters(registry, time);
 
   private static Reply.LogFacts log(Reply.ShippingFacts shipping) {
-    return new Reply.LogFacts(
+    return Brief.logFacts(
         "nbd+unix:///v",
         1,
         2,
@@ -55,7 +56,7 @@ class LogMetersTest {
   }
 
   @Test
-  void whatNoProxyHasAndForHowLongNoneTookItIsMeasured() {
+  void theSizeAndAgeOfTheUnsentLogAreMeasured() {
     Instant failing = time.now().minusSeconds(90);
     Instant oldest = time.now().minusSeconds(120);
     meters.show(Map.of("v", log(unsent(4096, Optional.of(failing), Optional.of(oldest)))));
@@ -69,25 +70,25 @@ class LogMetersTest {
 
   /** A value of zero would mean that all log was sent. */
   @Test
-  void aLogThatIsKeptForNobodyHasNoWayToMeasure() {
+  void aLogThatIsNotRetainedHasNoShippingMetrics() {
     meters.show(Map.of("v", log(null)));
     assertThat(lines()).isEmpty();
     assertThat(registry.scrape()).contains("backstay_log_used_bytes{volume=\"v\"} 1.0");
   }
 
   /**
-   * The ages are computed for each request, so that an alarm does not depend on the updates of the
-   * facts.
+   * The ages are computed for each request, so that an alarm does not depend on the facts being
+   * updated.
    */
   @Test
-  void whatGetsOlderDoesSoBetweenTwoLooks() {
+  void agesKeepIncreasingBetweenSamples() {
     meters.show(Map.of("v", log(unsent(4096, Optional.empty(), Optional.of(time.now())))));
     time.advance(Duration.ofSeconds(30));
     assertThat(lines()).contains("backstay_wlog_lag_seconds{volume=\"v\"} 30.0");
   }
 
   @Test
-  void aLogThatIsAllSentIsNotBehindAndOneOfWhichNobodyKnowsHasNoNumber() {
+  void aFullySentLogHasNoLagAndAnUnknownLagHasNoValue() {
     meters.show(
         Map.of(
             "all", log(unsent(0, Optional.empty(), Optional.empty())),

@@ -3,6 +3,7 @@ package io.backstay.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Cut;
+import io.backstay.twin.Brief;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,12 +14,12 @@ class UnarchivedCutsTest {
   private final UnarchivedCuts cuts = new UnarchivedCuts();
 
   private void add(long gid) {
-    cuts.add(new Cut(1, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty()));
+    cuts.add(Brief.cut(1, gid, gid, Instant.EPOCH, Optional.empty(), false, Optional.empty()));
   }
 
   /** Rules G1 and X1. */
   @Test
-  void afterThreeDaysWithoutAnArchiveTheLogIsReleasedInSmallStepsAndNeverEarly() {
+  void aThreeDayBacklogIsReleasedInSmallStepsAndNeverEarly() {
     for (long gid = 1; gid <= 52_001; gid++) add(gid);
     List<Long> released = new ArrayList<>(List.of(0L));
     for (long gid = 1; gid <= 52_001; gid++) {

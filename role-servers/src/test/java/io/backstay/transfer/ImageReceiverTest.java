@@ -32,7 +32,7 @@ class ImageReceiverTest {
   private final WrittenBuffers sink = new WrittenBuffers();
 
   @Test
-  void bytesThatArriveAlignedAreWrittenFromWhereTheyLie() throws Exception {
+  void alignedBytesAreWrittenWithoutCopying() throws Exception {
     ByteBuffer arrived = BufferPool.aligned(SIZE_BYTES).put(0, (byte) 7);
 
     receive(Payload.of(arrived, closed::incrementAndGet));
@@ -54,13 +54,13 @@ class ImageReceiverTest {
   }
 
   @Test
-  void damagedBytesAreNotWrittenAndTheirMemoryIsGivenBack() {
+  void damagedBytesAreNotWrittenAndTheirMemoryIsReleased() {
     ByteBuffer arrived = BufferPool.aligned(SIZE_BYTES).put(0, (byte) 7);
     int[] checksums = {Payload.checksumsOf(arrived)[0] + 1};
 
     assertThatThrownBy(() -> receive(Payload.received(arrived, checksums, closed::incrementAndGet)))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("block 0 of the chunk at 0 was damaged");
+        .hasMessageContaining("block 0 of the chunk at offset 0 was corrupted");
 
     assertThat(sink.buffers).isEmpty();
     assertThat(closed).hasValue(1);
@@ -77,7 +77,7 @@ class ImageReceiverTest {
     return MemorySegment.ofBuffer(buffer).address();
   }
 
-  /** Remembers the buffers that it got. */
+  /** Records the buffers that it receives. */
   private static final class WrittenBuffers implements RangeSink {
     private final ConcurrentLinkedQueue<ByteBuffer> buffers = new ConcurrentLinkedQueue<>();
 

@@ -36,12 +36,12 @@ class PrefetchTest {
   }
 
   /**
-   * The next range must fail. It must not look like the end of the image, and must not be missing:
-   * a backup once waited for it for ever.
+   * The next range must fail. It must not look like the end of the image, and must not go missing:
+   * a backup once waited for it forever.
    */
   @Test
   @Timeout(20)
-  void whateverStopsTheReadingIsHeardByWhoWaitsForTheNextRange() throws Exception {
+  void aReadFailureReachesTheCallerWaitingForTheNextRange() throws Exception {
     for (Throwable why :
         new Throwable[] {
           new IOException("bad sector"),

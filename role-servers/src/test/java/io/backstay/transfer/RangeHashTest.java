@@ -15,7 +15,7 @@ class RangeHashTest {
   private static final Bytes NO_HASH = Bytes.of(new byte[ImageChunk.HASH_BYTES]);
 
   @Test
-  void isWhatXxhsumPrints() {
+  void theHashMatchesXxhsum() {
     // printf '' | xxhsum -H2; printf a | xxhsum -H2
     assertThat(RangeHash.of(ByteBuffer.allocate(0)))
         .hasToString("99aa06d3014798d86001c324468d497f");
@@ -24,7 +24,7 @@ class RangeHashTest {
   }
 
   @Test
-  void isTheSameInsideAndOutsideOfTheHeap() {
+  void theHashIsTheSameOnAndOffHeap() {
     byte[] random = random(ImageChunk.RANGE_BYTES);
     ByteBuffer outside = BufferPool.aligned(random.length).put(random).flip();
     ByteBuffer inside = ByteBuffer.wrap(random);
@@ -34,7 +34,7 @@ class RangeHashTest {
   }
 
   @Test
-  void coversTheZeroBlocksThatAreNotSent() {
+  void theHashCoversUnsentZeroBlocks() {
     int length = 3 * Payload.CHECKSUM_BLOCK + 100;
     byte[] whole = random(length);
     for (int i = Payload.CHECKSUM_BLOCK; i < 2 * Payload.CHECKSUM_BLOCK; i++) whole[i] = 0;

@@ -25,7 +25,7 @@ class ReceiverHashesTest {
     return ByteBuffer.wrap(hashes.take(offset(range)).orElseThrow().hash().toArray()).getLong();
   }
 
-  /** Rule G8: without the next message, the sender would wait for ever. */
+  /** Rule G8: without the next message, the sender would wait forever. */
   @Test
   void theHolesOfTheReceiverHaveNoHashes() throws Exception {
     hear(0, 2);

@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The entries for ended operations in a server's ledger (rule K3). */
+/** The entries for finished operations in a server's ledger (rule K3). */
 class LedgerTest {
   private static final Instant NOON = Instant.parse("2026-11-21T12:00:00Z");
 
@@ -36,7 +36,7 @@ class LedgerTest {
   }
 
   @Test
-  void aSnapshotEveryMinuteDoesNotMakeItLongerForEver() {
+  void aSnapshotEveryMinuteDoesNotGrowTheLedgerWithoutBound() {
     Ledger ledger =
         Ledger.EMPTY
             .with(
@@ -81,7 +81,7 @@ class LedgerTest {
     assertThat(ledger.neverStarted()).hasSize(Ledger.TOMBSTONES_MAX);
   }
 
-  /** Rule P17: the results of drills can still be seen after a year. */
+  /** Rule P17: the results of drills are still visible after a year. */
   @Test
   void theNewestDrillsAreKept() {
     Ledger ledger = Ledger.EMPTY;
@@ -95,9 +95,9 @@ class LedgerTest {
     assertThat(ledger.entries()).hasSizeLessThanOrEqualTo(Ledger.DRILLS_MAX + 1);
   }
 
-  /** The newest entries stay, because the clock may have been changed. */
+  /** The newest entries are kept, because the clock may have been changed. */
   @Test
-  void whatIsOverForThirtyDaysIsForgottenButForTheNewest() {
+  void entriesFinishedThirtyDaysAgoAreDroppedExceptTheNewest() {
     Ledger ledger = Ledger.EMPTY;
     for (int i = 0; i < Ledger.KEPT_MIN + 20; i++)
       ledger = ledger.with(snapshot(i, State.DONE), NOON);

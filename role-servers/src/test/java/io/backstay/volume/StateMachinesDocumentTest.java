@@ -2,7 +2,7 @@ package io.backstay.volume;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.Exclusion;
 import io.backstay.model.OperationKind;
 import io.backstay.proxy.ProxyVolume;
@@ -28,7 +28,7 @@ class StateMachinesDocumentTest {
           .resolve("docs/contributing/state-machines.md");
 
   @Test
-  void theDocumentIsWhatTheTablesSay() throws IOException {
+  void theDocumentMatchesTheTables() throws IOException {
     String made = document();
     if (Boolean.getBoolean("backstay.write")) Files.writeString(DOCUMENT, made);
     assertThat(Files.readString(DOCUMENT)).isEqualTo(made);

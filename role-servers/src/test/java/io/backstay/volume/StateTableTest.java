@@ -3,7 +3,7 @@ package io.backstay.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.Exclusion;
 import io.backstay.model.OperationKind;
 import io.backstay.model.RefusalCode;
@@ -37,7 +37,7 @@ class StateTableTest {
   }
 
   @Test
-  void whatRunsExcludesWhatTheTableOfRuleK2DoesNotAllowBesideIt() {
+  void aRunningOperationExcludesOthersAccordingToTheTableOfRuleK2() {
     for (OperationKind running : OperationKind.values()) {
       for (StateTable.Row<ArchiveVolume.State> row : ArchiveVolume.TABLE.rows()) {
         if (Exclusion.mayRunBeside(row.operation(), running)) continue;
@@ -53,7 +53,7 @@ class StateTableTest {
   }
 
   @Test
-  void exclusionIsSymmetricAndNoReservingOperationRunsBesideItself() {
+  void exclusionIsSymmetricAndEveryReservingOperationExcludesItself() {
     for (OperationKind one : OperationKind.values()) {
       for (OperationKind other : OperationKind.values()) {
         assertThat(Exclusion.mayRunBeside(one, other))

@@ -53,11 +53,12 @@ class VolumeStoreTest {
   }
 
   /**
-   * Once, an image continued from its known progress and zeroed the rest. After a crash, there was
-   * a later progress, whose write had failed. So the zeroed part became a part of a point.
+   * Regression test: an image resumed from its known progress and zeroed the rest. After a crash, a
+   * later progress record reappeared although its write had failed, so the zeroed part became part
+   * of a point.
    */
   @Test
-  void aChangeThatFailedDoesNotComeBackAfterItsVolumeIsSettled() throws Exception {
+  void aFailedChangeDoesNotReappearAfterItsVolumeIsSettled() throws Exception {
     VolumeStore<Known> store = loaded();
     store.update("vol0", before -> before.with(2));
     disk.failNextFlush("/server/volumes/vol0");

@@ -34,15 +34,15 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Checks that a member of this group with the right role signed the bytes (rule K5). In this order:
- * the certificate names this group, the group's CA issued it, it may be used for signing, it names
- * the required role, it is valid now, and the signature is correct. Thread-safe.
+ * Checks that data was signed by a member of this group with the required role (rule K5). The
+ * checks, in order: the certificate must name this group, be issued by the group's CA, permit
+ * signing, name the required role and be currently valid; then the signature must be correct.
+ * Thread-safe.
  */
 public final class Authority {
   /**
-   * Extended key usage (RFC 5280: code signing) of certificates for signatures. Certificates for
-   * TLS do not have it, and those for signatures do not have that of TLS. So a server's TLS key
-   * cannot sign a grant.
+   * The extended key usage of signing certificates (RFC 5280: code signing). Signing and TLS
+   * certificates never share a usage, so a server's TLS key cannot sign a grant.
    */
   public static final String SIGNING_USAGE = "1.3.6.1.5.5.7.3.3";
 
@@ -61,9 +61,9 @@ public final class Authority {
   }
 
   /**
-   * The same checks. In addition, only these operators may sign (rule N4).
+   * An authority that accepts signatures only from the given operators (rule N4).
    *
-   * @param keys accepts a key as {@link PeerUri#key} describes it
+   * @param keys tests a key in the format of {@link PeerUri#key}
    */
   public Authority withOperators(Predicate<String> keys) {
     return new Authority(group, ca, keys);
@@ -77,9 +77,9 @@ public final class Authority {
   }
 
   /**
-   * Returns the record, if the catalog signed it. It stays valid after the catalog's certificate
-   * has expired, because servers continue without the catalog (rule K1). Only a newer version
-   * replaces a record (rule M3).
+   * Returns the record, if the catalog signed it. The record stays valid after the catalog's
+   * certificate has expired, because servers continue without the catalog (rule K1). Only a newer
+   * version replaces a record (rule M3).
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -89,7 +89,7 @@ public final class Authority {
 
   /**
    * Returns the grant, if an operator of this group signed it and it has not expired. The caller
-   * must check that it is for this operation, and that it was not used before.
+   * must check that the grant is for this operation and has not been used before.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -101,15 +101,15 @@ public final class Authority {
     if (!grant.expiry().isAfter(now)) {
       throw refused(
           "the grant has expired",
-          "it ended at %s, now it is %s".formatted(grant.expiry(), now),
-          "repeat the command, which signs a new grant");
+          "it expired at %s; the current time is %s".formatted(grant.expiry(), now),
+          "rerun the command to sign a new grant");
     }
     return grant;
   }
 
   /**
-   * Returns the policy, if an operator of this group signed it. Like a record, it stays valid after
-   * the certificate has expired.
+   * Returns the policy, if an operator of this group signed it. Like a record, a policy stays valid
+   * after the certificate has expired.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -120,8 +120,8 @@ public final class Authority {
   }
 
   /**
-   * Returns the permission, if an operator of this group signed it. Like a policy, it stays valid
-   * after the certificate has expired.
+   * Returns the permission, if an operator of this group signed it. Like a policy, a permission
+   * stays valid after the certificate has expired.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -132,23 +132,23 @@ public final class Authority {
   }
 
   /**
-   * Returns the list, if one of the present operators signed it.
+   * Returns the list, if one of the current operators signed it.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
   public OperatorList verifyOperators(Signed signed) throws RefusedException {
     OperatorList list = content(signed, verify(signed, Role.OPERATOR), OperatorList.class);
     if (list.group().equals(group)) return list;
-    throw wrongGroup("operators of group " + list.group());
+    throw wrongGroup("an operator list for group " + list.group());
   }
 
-  /** What somebody may have signed: to find the one whose signature is worth a check. */
+  /** Decodes the permission without verifying it, to decide whether to check its signature. */
   public static PathPermission unverifiedPaths(Signed signed) throws MalformedFrameException {
     return Cbor.read(signed.content().toArray(), PathPermission.class);
   }
 
   /**
-   * Returns the content after all checks, except that the certificate may have expired.
+   * Verifies and returns the content. An expired certificate is accepted.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -158,7 +158,7 @@ public final class Authority {
   }
 
   /**
-   * Returns the content after all checks. The certificate must be valid now.
+   * Verifies and returns the content. The certificate must be valid now.
    *
    * @throws RefusedException not-authorised, wrong-group
    */
@@ -176,14 +176,14 @@ public final class Authority {
     checkForSigning(certificate, signer);
     if (signer.role() != required) {
       throw refused(
-          "signed by " + PeerUri.of(signer) + ", which may not sign this",
+          "signed by " + PeerUri.of(signer) + ", which is not authorised to sign this",
           "role " + signer.role().word() + ", expected role " + required.word(),
           "");
     }
     if (required == Role.OPERATOR && !operators.test(PeerUri.key(certificate)))
       throw refused(
-          "this server does not know that operator",
-          "a signature of %s, with another key than when this host joined"
+          "this server does not recognise the operator",
+          "a signature by %s, whose key has changed since this host joined"
               .formatted(PeerUri.of(signer)),
           "if the operator has a new key, invite this host again: backstay host invite HOST");
     byte[] content = signed.content().toArray();
@@ -203,7 +203,7 @@ public final class Authority {
     try {
       return PeerUri.peer(certificate);
     } catch (CertificateException e) {
-      throw refused("the signer's certificate names nobody", e.getMessage(), "");
+      throw refused("the signer's certificate does not identify a peer", e.getMessage(), "");
     }
   }
 
@@ -219,7 +219,10 @@ public final class Authority {
               parameters);
     } catch (CertPathValidatorException e) {
       throw refused(
-          "the certificate of " + PeerUri.of(signer) + " is not one of this group's CA at " + at,
+          "the certificate of "
+              + PeerUri.of(signer)
+              + " is not valid under this group's CA at "
+              + at,
           e.getMessage(),
           "");
     } catch (GeneralSecurityException e) {
@@ -233,9 +236,9 @@ public final class Authority {
       List<String> usages = certificate.getExtendedKeyUsage();
       if (usages != null && usages.contains(SIGNING_USAGE)) return;
       throw refused(
-          "the certificate of " + PeerUri.of(signer) + " is not one for signing",
+          "the certificate of " + PeerUri.of(signer) + " is not a signing certificate",
           "extended key usages " + usages,
-          "sign with the signing key, not with that of TLS");
+          "sign with the signing key, not the TLS key");
     } catch (CertificateException e) {
       throw refused("the signer's certificate cannot be read", e.getMessage(), "");
     }
@@ -256,7 +259,7 @@ public final class Authority {
     if (!right) {
       throw refused(
           "the signature of " + PeerUri.of(signer) + " is wrong",
-          "it does not belong to these %d bytes".formatted(content.length),
+          "it does not match these %d bytes".formatted(content.length),
           "");
     }
   }
@@ -265,7 +268,7 @@ public final class Authority {
     return switch (key.getAlgorithm()) {
       case "EC" -> "SHA256withECDSA";
       case "EdDSA", "Ed25519" -> "Ed25519";
-      default -> throw new GeneralSecurityException("no signature with a key of " + key);
+      default -> throw new GeneralSecurityException("cannot sign with the key " + key);
     };
   }
 
@@ -283,9 +286,9 @@ public final class Authority {
 
   private RefusedException wrongGroup(String found) {
     return new RefusedException(
-        Refusal.of(RefusalCode.WRONG_GROUP, "this belongs to another group")
+        Refusal.of(RefusalCode.WRONG_GROUP, "the signed content belongs to another group")
             .attempted("to check a signature")
-            .found(found + ", this is group " + group));
+            .found(found + ", but this is group " + group));
   }
 
   private static RefusedException refused(String message, String found, String next) {

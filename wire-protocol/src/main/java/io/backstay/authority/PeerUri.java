@@ -14,8 +14,8 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * Group, role and name of a server, as its certificate contains them (rule K5): in exactly one
- * subject alternative name of type URI,
+ * A server's group, role and name (rule K5). Its certificate holds them in exactly one subject
+ * alternative name of type URI,
  *
  * <pre>
  *   backstay://GROUP/ROLE/NAME        backstay://home/archive/a0
@@ -36,21 +36,20 @@ public final class PeerUri {
   /**
    * Reads the identity from a certificate. Does not check who issued it.
    *
-   * @throws CertificateException if there is not exactly one identity in this form
+   * @throws CertificateException unless the certificate contains exactly one identity in this
+   *     format
    */
   public static Peer peer(X509Certificate certificate) throws CertificateException {
     List<String> uris = uris(certificate, SCHEME);
     if (uris.size() != 1) {
       throw new CertificateException(
-          "the certificate of '%s' holds %d names of the form backstay://GROUP/ROLE/NAME, expected one"
+          "the certificate of '%s' contains %d names of the form backstay://GROUP/ROLE/NAME, expected one"
               .formatted(certificate.getSubjectX500Principal(), uris.size()));
     }
     return parse(uris.getFirst());
   }
 
-  /**
-   * SHA-256 of the public key, in hex. It stays the same when the certificate is renewed (rule N4).
-   */
+  /** SHA-256 of the public key, in hex. Unchanged by certificate renewal (rule N4). */
   public static String key(X509Certificate certificate) {
     return key(certificate.getPublicKey());
   }
@@ -65,7 +64,6 @@ public final class PeerUri {
     }
   }
 
-  /** The subject alternative names of type URI that have this scheme. */
   static List<String> uris(X509Certificate certificate, String scheme) throws CertificateException {
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
     if (names == null) return List.of();
@@ -95,7 +93,7 @@ public final class PeerUri {
         Arrays.stream(Role.values())
             .filter(known -> known.word().equals(path[1]))
             .findFirst()
-            .orElseThrow(() -> new IllegalArgumentException("no role is called " + path[1]));
+            .orElseThrow(() -> new IllegalArgumentException("unknown role " + path[1]));
     return new Peer(group, path[2], role);
   }
 }

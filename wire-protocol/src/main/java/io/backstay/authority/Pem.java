@@ -14,7 +14,7 @@ import java.util.Base64;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Certificates and private keys as text (RFC 7468). One object per text; others are ignored. */
+/** Certificates and private keys as text (RFC 7468). Only one object is read from each text. */
 public final class Pem {
   private static final String CERTIFICATE = "CERTIFICATE";
   private static final String PRIVATE_KEY = "PRIVATE KEY";
@@ -45,7 +45,7 @@ public final class Pem {
     try {
       return Der.certificate(body(CERTIFICATE, pem, origin));
     } catch (CertificateException e) {
-      throw new IOException(origin + " holds a certificate that cannot be read: " + e, e);
+      throw new IOException(origin + " contains an unreadable certificate: " + e, e);
     }
   }
 
@@ -64,22 +64,22 @@ public final class Pem {
         // Try the next type of key.
       }
     }
-    throw new IOException(origin + " holds a private key that is neither EC nor Ed25519 in PKCS#8");
+    throw new IOException(
+        origin + " contains a private key that is not a PKCS#8 EC or Ed25519 key");
   }
 
   private static byte[] body(String label, byte[] pem, String origin) throws IOException {
     Matcher object =
         Pattern.compile("-----BEGIN " + label + "-----([^-]*)-----END " + label + "-----")
             .matcher(new String(pem, StandardCharsets.US_ASCII));
-    if (!object.find()) throw new IOException(origin + " holds no PEM object '" + label + "'");
+    if (!object.find()) throw new IOException(origin + " contains no PEM object '" + label + "'");
     try {
       return Base64.getMimeDecoder().decode(object.group(1));
     } catch (IllegalArgumentException e) {
-      throw new IOException(origin + " holds a '" + label + "' that is not base64", e);
+      throw new IOException(origin + " holds a '" + label + "' that is not valid base64", e);
     }
   }
 
-  /** The same objects as bytes (X.690). */
   static final class Der {
     private Der() {}
 
@@ -87,7 +87,7 @@ public final class Pem {
       try {
         return certificate.getEncoded();
       } catch (CertificateException e) {
-        throw new IllegalArgumentException("a certificate that has no encoding", e);
+        throw new IllegalArgumentException("cannot encode a certificate", e);
       }
     }
 

@@ -15,7 +15,7 @@ import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
 
-/** Signs with a signing key of the group (rule K5); {@link Authority} checks. */
+/** Signs with a signing key of the group (rule K5); {@link Authority} verifies the signatures. */
 public final class Signer {
   private final PrivateKey key;
   private final X509Certificate certificate;
@@ -44,7 +44,7 @@ public final class Signer {
     return sign(Cbor.write(grant));
   }
 
-  /** Signs the policy for the removal of old points; used by operators (rule T1). */
+  /** Signs a retention policy; used by operators (rule T1). */
   public Signed sign(SharedRetention retention) {
     return sign(Cbor.write(retention));
   }
@@ -64,7 +64,7 @@ public final class Signer {
           Bytes.of(content), Bytes.of(signature.sign()), Bytes.of(Pem.Der.of(certificate)));
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(
-          "the key does not fit the certificate of " + certificate.getSubjectX500Principal(), e);
+          "the key does not match the certificate of " + certificate.getSubjectX500Principal(), e);
     }
   }
 

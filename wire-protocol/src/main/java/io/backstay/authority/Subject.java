@@ -15,7 +15,8 @@ import java.util.TreeMap;
 
 /**
  * The owner of a certificate and, for an NBD client, the volumes that it may use (rule K5). Each
- * volume has a subject alternative name of type URI, in addition to that of {@link PeerUri},
+ * volume has a subject alternative name of type URI, in addition to the name described in {@link
+ * PeerUri}:
  *
  * <pre>
  *   backstay-volume://GROUP/NAME/BORN        backstay-volume://home/vol0/17
@@ -35,7 +36,7 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
     for (String volume : volumes.keySet()) Names.require("volume", volume);
     if (volumes.isEmpty() == (peer.role() == Role.CLIENT)) {
       throw new IllegalArgumentException(
-          "%s names %d volumes: a client names those it may use, nobody else names any"
+          "%s lists %d volumes: a client must list the volumes it may use, and other roles must not list any"
               .formatted(PeerUri.of(peer), volumes.size()));
     }
   }
@@ -43,7 +44,8 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
   /**
    * Reads the subject from a certificate. Does not check who issued it.
    *
-   * @throws CertificateException if there is not exactly one identity in this form
+   * @throws CertificateException unless the certificate contains exactly one identity in this
+   *     format
    */
   public static Subject of(X509Certificate certificate) throws CertificateException {
     Peer peer = PeerUri.peer(certificate);
@@ -52,7 +54,7 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
     for (String uri : PeerUri.uris(certificate, SCHEME)) {
       if (!uri.startsWith(start)) {
         throw new CertificateException(
-            "the certificate of %s names '%s': a volume of another group"
+            "the certificate of %s lists '%s', which is a volume in another group"
                 .formatted(PeerUri.of(peer), uri));
       }
       put(uri.substring(start.length()), volumes);
@@ -70,7 +72,7 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
       into.put(volume.substring(0, slash), Long.parseLong(volume.substring(slash + 1)));
     } catch (IndexOutOfBoundsException | NumberFormatException e) {
       throw new CertificateException(
-          "the certificate names volume '%s', expected NAME/BORN: make a new one with 'backstay volume client'"
+          "the certificate lists volume '%s', expected NAME/BORN: create a new certificate with 'backstay volume client'"
               .formatted(volume),
           e);
     }
@@ -89,10 +91,10 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
   }
 
   /**
-   * Whether it may read and write the volume as a block device.
+   * Whether the subject may read and write the volume as a block device.
    *
-   * @param born empty for anything else than a volume, such as an exported point; only operators
-   *     may use these
+   * @param born empty for anything other than a volume, such as an exported point; only operators
+   *     may use such devices
    */
   public boolean mayUse(String volume, Optional<Long> born) {
     return switch (peer.role()) {

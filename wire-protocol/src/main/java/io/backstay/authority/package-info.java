@@ -1,5 +1,5 @@
 /**
- * Reads certificates of the group, and makes and checks signatures (rule K5). Uses only the JDK.
- * Certificates are made by {@code io.backstay.pki}.
+ * Reads the group's certificates, and creates and verifies signatures (rule K5). Uses only the JDK.
+ * Certificates are issued by {@code io.backstay.pki}.
  */
 package io.backstay.authority;

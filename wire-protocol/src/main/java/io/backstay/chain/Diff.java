@@ -11,8 +11,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Names a diff: the changes from one state of a volume to a later one. In walb this is a MetaDiff,
- * written {@code |5|-->|6|}. It is also the name of the diff's file:
+ * Identifies a diff: the changes from one state of a volume to a later one. In walb this is a
+ * MetaDiff, written {@code |5|-->|6|}. The same fields make up the diff's file name:
  *
  * <pre>
  *   20231114221320-M--10-11.wdiff       clean: from gid 10 to 11
@@ -21,9 +21,9 @@ import java.util.regex.Pattern;
  * </pre>
  *
  * @param mergeable whether a merge may remove {@code from}: false for an explicit snapshot
- * @param compared whether it was made by comparing hashes. Then it can be applied only to exactly
- *     {@code from.begin}, and merged only with others of its kind
- * @param time of {@code to}; its file's name has whole seconds
+ * @param compared whether the diff was made by comparing hashes. If so, it can be applied only to
+ *     generation {@code from.begin}, and merged only with other compared diffs
+ * @param time the time of {@code to}; the file name has whole seconds only
  */
 public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Instant time) {
   public static final String SUFFIX = ".wdiff";
@@ -35,14 +35,14 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
   public Diff {
     Objects.requireNonNull(time, "time");
     if (from.begin() >= to.begin() || from.end() > to.end())
-      throw new IllegalArgumentException("no diff leads from %s to %s".formatted(from, to));
+      throw new IllegalArgumentException("a diff cannot lead from %s to %s".formatted(from, to));
   }
 
   public boolean isClean() {
     return from.isClean() && to.isClean();
   }
 
-  /** The same diff, with another value of {@code mergeable}. */
+  /** A copy of this diff with a different value of {@code mergeable}. */
   public Diff with(boolean newMergeable) {
     return new Diff(from, to, newMergeable, compared, time);
   }

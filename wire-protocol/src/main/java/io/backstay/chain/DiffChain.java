@@ -6,19 +6,18 @@ import java.util.List;
 /**
  * Computes which diffs lead from one state of a volume to another, with walb's rules.
  *
- * <p>A diff can be applied to a snapshot if it begins at the snapshot's {@code begin} or earlier,
- * and ends after it. Changes that the snapshot already contains do no harm, because later diffs
- * follow. A compared diff can only be applied to exactly the state with which it was compared,
- * because it contains no other changes. If several diffs can be applied, the one with the furthest
- * end is used (<em>maximum progress</em>). So any set of diffs without a gap is one chain.
+ * <p>A diff can be applied to a snapshot if the diff starts at or before the snapshot's {@code
+ * begin} and ends after that gid. Changes that the snapshot already contains do no harm, because
+ * later diffs follow. A compared diff can only be applied to exactly the state it was compared
+ * against, because it contains no other changes. If several diffs can be applied, the one with the
+ * furthest end is used (<em>maximum progress</em>). Any set of diffs without a gap therefore forms
+ * one chain.
  *
- * <p>All diffs must belong to one volume and one unbroken sequence of gids. The order of a
- * collection does not matter, except for a chain, which is a list.
+ * <p>All diffs must belong to one volume and one unbroken sequence of gids. Diffs may be passed in
+ * any order, except to parameters that expect a chain.
  */
 public final class DiffChain {
-  /**
-   * Sorts the diffs that can be applied: the furthest end first, then the shortest and cleanest.
-   */
+  /** Sorts applicable diffs, furthest end first. Ties go to the shortest, then the cleanest. */
   public static final Comparator<Diff> PROGRESS =
       Comparator.<Diff>comparingLong(diff -> diff.to().begin())
           .reversed()
@@ -31,11 +30,11 @@ public final class DiffChain {
   /** The relation between a diff and a snapshot. */
   public enum Relation {
     APPLICABLE,
-    /** It ends at the snapshot or earlier: the snapshot contains all of its changes. */
+    /** The diff ends at or before the snapshot, so the snapshot contains all of its changes. */
     TOO_OLD,
-    /** It begins after the snapshot: changes between them are missing. */
+    /** The diff starts after the snapshot, so the changes in between are missing. */
     TOO_NEW,
-    /** It was compared with another snapshot. */
+    /** The diff was computed against a snapshot other than the given one. */
     NOT_APPLICABLE
   }
 
@@ -65,9 +64,9 @@ public final class DiffChain {
   }
 
   /**
-   * Whether {@code later} can be merged onto {@code earlier}, so that its begin is forgotten. Two
-   * compared diffs can be merged if the second begins exactly where the first ends; the result is a
-   * compared diff.
+   * Whether {@code later} can be merged onto {@code earlier}, dropping the point where {@code
+   * later} starts. Two compared diffs can be merged if the second begins exactly where the first
+   * ends; the result is a compared diff.
    */
   public static boolean canMerge(Diff earlier, Diff later) {
     if (earlier.compared() || later.compared())

@@ -1,6 +1,6 @@
 /**
- * Generations of a volume and the differences between them, in walb's algebra: which diffs lead
- * from a base image to which restorable point, which may be merged, which are needed. Pure
- * functions of values.
+ * Generations of a volume and the diffs between them, following walb's rules: which diffs lead from
+ * a base image to each restorable point, which may be merged, and which are needed. All functions
+ * are pure.
  */
 package io.backstay.chain;

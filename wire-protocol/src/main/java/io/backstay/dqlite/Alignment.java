@@ -7,9 +7,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Corrects the position of open segments. They do not contain their index, so a node that lost the
- * closed segment before them gives their entries a lower one, and writes wrong data into its
- * database. Other copies show that: each term has only one entry with an index.
+ * Corrects the position of open segments. An open segment does not record its index. If a node
+ * loses the preceding closed segment, it assigns indexes that are too low and writes wrong data to
+ * its database. Comparing with other copies reveals the error, because a term has only one entry at
+ * each index.
  */
 final class Alignment {
   private final List<NodeCopy> copies;
@@ -19,8 +20,8 @@ final class Alignment {
   }
 
   /**
-   * The same copies, with each run at its true position, or without it if that is unknown. Adjacent
-   * runs are joined.
+   * Returns the copies with each run moved to its true position, or dropped if that position is
+   * unknown. Adjacent runs are joined.
    */
   static List<NodeCopy> of(List<NodeCopy> copies) throws IOException {
     Alignment alignment = new Alignment(copies);
@@ -43,9 +44,11 @@ final class Alignment {
       String found =
           moved
               .map(right ->
-                  "a segment before it is missing; another copy shows that it begins at entry %d"
+                  "an earlier segment is missing; another copy shows that this segment begins at entry %d"
                       .formatted(right.first()))
-              .orElse("a segment before it is missing, and its place in the log is unknown");
+              .orElse(
+                  "an earlier segment is missing, so this segment's position in the log"
+                      + " is unknown");
       result =
           result.with(
               runs,
@@ -60,7 +63,7 @@ final class Alignment {
     return result;
   }
 
-  /** This needs no other copy, and also finds a segment that was deleted on all nodes. */
+  /** This check needs no other copy, so it also detects a segment that was deleted on all nodes. */
   private static boolean followsGap(EntryRun run, NodeCopy copy) throws IOException {
     if (!run.isCounted()) return false;
     for (EntryRun before : copy.runs())
@@ -69,8 +72,8 @@ final class Alignment {
   }
 
   /**
-   * A missing segment makes the position too low. So if two runs contradict each other, the wrong
-   * one is that whose entries have a higher index in the other one.
+   * A missing segment makes the inferred position too low. So if two runs have the same entries at
+   * different indexes, the lower run is misplaced.
    */
   private static boolean isMisplaced(EntryRun run, List<EntryRun> others) {
     return run.isCounted()
@@ -86,7 +89,7 @@ final class Alignment {
             .anyMatch(entry -> other.at(entry.index()).filter(entry::isSameAs).isPresent());
   }
 
-  /** Runs with a certain position come first. */
+  /** The runs of all other copies. Runs with a known position come first. */
   private List<EntryRun> others(NodeCopy copy) {
     return copies.stream()
         .filter(other -> !other.directory().equals(copy.directory()))
@@ -105,7 +108,7 @@ final class Alignment {
                 .isPresent());
   }
 
-  /** Moves the run to the position at which the other log has its entries. */
+  /** Moves the run to the position where its entries appear in the other log. */
   private static Optional<EntryRun> moved(EntryRun run, EntryRun other) {
     RaftEntry first = run.entries().getFirst();
     return other.entries().stream()

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The members of a cluster, as the log and the snapshots contain them.
+ * The members of a cluster, as stored in the log and in snapshots.
  *
  * <pre>
  * u8  1, the format
@@ -62,7 +62,8 @@ public record Configuration(List<ClusterMember> members) {
     ByteBuffer in = ByteBuffer.wrap(encoded).order(ByteOrder.LITTLE_ENDIAN);
     try {
       int format = in.get();
-      if (format != FORMAT) throw new DamagedFileException("a configuration of format " + format);
+      if (format != FORMAT)
+        throw new DamagedFileException("unknown configuration format " + format);
       long count = in.getLong();
       if (count < 0 || count > MEMBERS_MAX)
         throw new DamagedFileException("a configuration of %d nodes".formatted(count));
@@ -70,7 +71,7 @@ public record Configuration(List<ClusterMember> members) {
       for (int i = 0; i < count; i++) members.add(member(in));
       return new Configuration(members);
     } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
-      throw new DamagedFileException("a configuration that cannot be read: " + e.getMessage());
+      throw new DamagedFileException("unreadable configuration: " + e.getMessage());
     }
   }
 
@@ -86,6 +87,6 @@ public record Configuration(List<ClusterMember> members) {
         id,
         new String(address, StandardCharsets.UTF_8),
         NodeRole.ofLog(role)
-            .orElseThrow(() -> new DamagedFileException("a node with the role " + role)));
+            .orElseThrow(() -> new DamagedFileException("a node has an unknown role: " + role)));
   }
 }

@@ -22,7 +22,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Reads the directory of a node that does not run, or a copy of it. Changes nothing. */
+/** Reads the directory of a stopped node, or a copy of it. Changes nothing. */
 public final class CopyReader {
   static final String INFO = "info.yaml";
   static final String CLUSTER = "cluster.yaml";
@@ -32,12 +32,13 @@ public final class CopyReader {
 
   static final Pattern CLOSED = Pattern.compile("(\\d{16,20})-(\\d{16,20})");
 
-  /** Prefix of segments that the node could not read when it started. */
-  static final String PUT_ASIDE = "corrupt-";
+  /** File name prefix for segments that the node could not read at startup. */
+  static final String QUARANTINE_PREFIX = "corrupt-";
 
-  private static final Pattern QUARANTINED = Pattern.compile(PUT_ASIDE + "(\\d{1,19})-(.*)");
+  private static final Pattern QUARANTINED =
+      Pattern.compile(QUARANTINE_PREFIX + "(\\d{1,19})-(.*)");
 
-  /** The files of one start are renamed within this time, which their names give in nanoseconds. */
+  /** Files quarantined during the same startup have timestamps at most this far apart. */
   private static final long ONE_START_NANOS = 10_000_000_000L;
 
   private static final int OPEN_BYTES = 8 << 20;
@@ -45,7 +46,7 @@ public final class CopyReader {
   private final List<Damage> damages = new ArrayList<>();
   private final List<EntryRun> runs = new ArrayList<>();
 
-  /** Sound entries that the node itself would not read. They may overlap {@link #runs}. */
+  /** Intact entries that the node itself would not read. They may overlap {@link #runs}. */
   private final List<EntryRun> salvaged = new ArrayList<>();
 
   private long storedIndex;
@@ -55,19 +56,16 @@ public final class CopyReader {
     this.directory = directory;
   }
 
-  /**
-   * Whether a file with this name belongs to the node. All others belong to the program around the
-   * database.
-   */
+  /** Whether the file belongs to the database node rather than to the embedding program. */
   static boolean reads(String name) {
     return List.of(INFO, CLUSTER).contains(name)
         || METADATA.contains(name)
-        || name.startsWith(PUT_ASIDE)
+        || name.startsWith(QUARANTINE_PREFIX)
         || Stream.of(SNAPSHOT, OPEN, CLOSED).anyMatch(pattern -> pattern.matcher(name).matches());
   }
 
   /**
-   * @throws DamagedFileException if the directory contains no files of a node
+   * @throws DamagedFileException if the directory contains no node files
    */
   public static NodeCopy read(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) throw new NotDirectoryException(directory.toString());
@@ -90,7 +88,7 @@ public final class CopyReader {
     Optional<ClusterMember> node = node(names);
     if (runs.isEmpty() && snapshots.isEmpty() && term == 0 && damages.isEmpty() && node.isEmpty())
       throw new DamagedFileException(
-          directory + " has no files of a dqlite or cowsql node: no log, no snapshot, no metadata");
+          directory + " contains no dqlite or cowsql node files (log, snapshot or metadata)");
     return new NodeCopy(directory, node, term, runs, snapshots, storedIndex, isEndWhole, damages);
   }
 
@@ -118,7 +116,7 @@ public final class CopyReader {
       String yaml = Files.readString(directory.resolve(INFO), StandardCharsets.UTF_8);
       List<ClusterMember> read = MembersFile.read(yaml);
       if (read.size() == 1) return Optional.of(read.getFirst());
-      damage(Kind.IDENTITY_UNCLEAR, INFO, "it names %d nodes instead of one", read.size());
+      damage(Kind.IDENTITY_UNCLEAR, INFO, "it lists %d nodes instead of one", read.size());
     } catch (DamagedFileException | CharacterCodingException e) {
       damage(Kind.IDENTITY_UNCLEAR, INFO, "%s", e.getMessage());
     }
@@ -169,7 +167,7 @@ public final class CopyReader {
         damage(
             Kind.LOG_ENTRIES_LOST,
             name.group(),
-            "its entries are sound, but other bytes follow them");
+            "its entries are intact, but are followed by extra bytes");
       add(segment.entries(), false);
       storedIndex = Math.max(storedIndex, last);
     }
@@ -185,7 +183,7 @@ public final class CopyReader {
       Path file = directory.resolve(name.group());
       Segment segment = Segment.read(file, last + 1);
       if (segment.entries().isEmpty() && segment.end() == End.UNUSED) {
-        // Spare segments are allocated one after the other, so only the last one may be short.
+        // Spare segments are allocated one after the other, so all but the last must be full size.
         if (Files.size(file) < OPEN_BYTES && !name.group().equals(open.getLast().group())) {
           damage(Kind.LOG_ENTRIES_LOST, name.group(), "its content is missing");
           isPositionKnown = false;
@@ -193,7 +191,7 @@ public final class CopyReader {
         continue;
       }
       if (!isPositionKnown) {
-        damage(Kind.LOG_ENTRIES_LOST, name.group(), "its place in the log is unknown");
+        damage(Kind.LOG_ENTRIES_LOST, name.group(), "its position in the log is unknown");
         continue;
       }
       add(segment.entries(), true);
@@ -206,13 +204,13 @@ public final class CopyReader {
     storedIndex = isPositionKnown ? Math.max(storedIndex, last) : NodeCopy.UNKNOWN;
   }
 
-  /** Keeps the sound entries that follow the first damage of a segment. */
+  /** Salvages the intact entries that follow the first damaged part of a segment. */
   private void salvage(List<RaftEntry> sound, Segment segment, boolean isCounted) {
     int read = Math.min(segment.entries().size(), sound.size());
     salvaged.addAll(EntryRun.of(sound.subList(read, sound.size()), isCounted));
   }
 
-  /** The segments that the node renamed to corrupt-*, in the order of the log, for each start. */
+  /** The segments that the node renamed to corrupt-*, grouped by startup and in log order. */
   private static List<List<MatchResult>> quarantines(List<String> names) {
     List<MatchResult> files = matches(names, QUARANTINED);
     files.sort(Comparator.comparingLong(name -> Long.parseUnsignedLong(name.group(1))));
@@ -228,8 +226,9 @@ public final class CopyReader {
   }
 
   /**
-   * A node that cannot load a segment renames it and all later ones, and continues without them.
-   * Their entries are often sound. Only the name of a closed segment says where they belong.
+   * When a node cannot load a segment, it renames that segment and all later ones, and continues
+   * without them. Their entries are often intact, but only a closed segment's name reveals the
+   * entries' indexes.
    */
   private void quarantine(List<MatchResult> files, long snapshotIndex) throws IOException {
     List<RaftEntry> entries = new ArrayList<>();
@@ -253,7 +252,7 @@ public final class CopyReader {
     damage(
         Kind.LOG_ENTRIES_LOST,
         file,
-        "the node quarantined it and the later segments; %d of their entries are sound",
+        "the node quarantined this segment and all later ones; %d of their entries are intact",
         entries.size());
     long lastTerm = runs.isEmpty() ? 0 : runs.getLast().entries().getLast().term();
     if (!entries.isEmpty() && entries.getFirst().index() > 0) {
@@ -261,7 +260,7 @@ public final class CopyReader {
       storedIndex = isWhole ? Math.max(storedIndex, next - 1) : NodeCopy.UNKNOWN;
       isEndWhole = false;
     } else if (entries.isEmpty() || entries.getLast().term() >= lastTerm) {
-      // Otherwise, a later leader has sent all that was acknowledged.
+      // Older-term entries are not needed: a later leader has resent all acknowledged ones.
       salvaged.addAll(EntryRun.of(entries, true));
       isEndWhole = false;
       storedIndex = NodeCopy.UNKNOWN;
@@ -269,10 +268,10 @@ public final class CopyReader {
   }
 
   /**
-   * Uses quarantined entries, unless the node has made other changes in their place since. Barriers
-   * change nothing, and a leader writes one whenever it starts.
+   * Uses quarantined entries, unless the node has since written other changes at their indexes.
+   * Barriers do not count: they change nothing, and a leader writes one whenever it starts.
    *
-   * @return whether they are used
+   * @return whether the entries are used
    */
   private boolean reinstate(String file, List<RaftEntry> entries, long snapshotIndex) {
     long first = entries.getFirst().index();
@@ -282,7 +281,8 @@ public final class CopyReader {
             .filter(entry -> entry.index() >= first)
             .toList();
     boolean overlaps = !later.isEmpty() && later.getFirst().index() <= entries.getLast().index();
-    if (!overlaps && snapshotIndex >= first) return false; // Too old to compare.
+    if (!overlaps && snapshotIndex >= first)
+      return false; // Predates the snapshot: cannot be compared.
     Map<Long, RaftEntry> byIndex = new HashMap<>();
     for (RaftEntry entry : entries) byIndex.put(entry.index(), entry);
     List<RaftEntry> instead =
@@ -293,7 +293,8 @@ public final class CopyReader {
       damage(
           Kind.ENTRIES_UNUSABLE,
           file,
-          "the node has made %d other changes instead, which are used. To use the quarantined ones, remove the segments and snapshots from entry %d on from this copy",
+          "the node has since made %d other changes, which take precedence. To use the quarantined"
+              + " entries, delete this copy's segments and snapshots from entry %d onwards",
           instead.size(),
           first);
       isEndWhole = false;
@@ -309,7 +310,7 @@ public final class CopyReader {
     return true;
   }
 
-  /** Whether it has all entries that the node had stored in it. */
+  /** Whether the segment still contains every entry that the node stored in it. */
   private boolean isWhole(Segment segment, long sizeBytes) {
     String name = segment.file().getFileName().toString();
     int entries = segment.entries().size();
@@ -317,9 +318,8 @@ public final class CopyReader {
       case OF_FILE, UNUSED -> true;
       case INTERRUPTED, CUT -> {
         boolean isCut = sizeBytes < OPEN_BYTES;
-        if (isCut)
-          damage(Kind.LOG_ENTRIES_LOST, name, "its end is missing after %d entries", entries);
-        else damage(Kind.INTERRUPTED_WRITE, name, "the last write was not finished");
+        if (isCut) damage(Kind.LOG_ENTRIES_LOST, name, "it is truncated after %d entries", entries);
+        else damage(Kind.INTERRUPTED_WRITE, name, "the last write did not finish");
         yield !isCut;
       }
       case DAMAGED -> {
@@ -339,7 +339,6 @@ public final class CopyReader {
     runs.add(follows ? next.after(runs.removeLast()) : next);
   }
 
-  /** Checks for missing entries after the newest snapshot. */
   private void holes(long snapshotIndex) {
     long last = snapshotIndex;
     for (EntryRun run : runs) {
@@ -347,7 +346,7 @@ public final class CopyReader {
         damage(
             Kind.LOG_ENTRIES_LOST,
             run.entries().getFirst().file().getFileName().toString(),
-            "the entries %d to %d before it are missing",
+            "the preceding entries %d to %d are missing",
             last + 1,
             run.first() - 1);
       last = Math.max(last, run.last());

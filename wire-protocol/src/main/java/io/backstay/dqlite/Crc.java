@@ -3,8 +3,8 @@ package io.backstay.dqlite;
 import java.nio.ByteBuffer;
 
 /**
- * The CRC-32 of dqlite's files: polynomial 0x04C11DB7, not reflected, starts at 0, not inverted. So
- * it differs from {@link java.util.zip.CRC32}.
+ * The CRC-32 of dqlite's files: polynomial 0x04C11DB7, not reflected, starts at 0, not inverted. It
+ * therefore differs from {@link java.util.zip.CRC32}.
  */
 final class Crc {
   private static final int POLYNOMIAL = 0x04C11DB7;
@@ -12,14 +12,11 @@ final class Crc {
 
   private Crc() {}
 
-  /**
-   * The checksum of the bytes from the buffer's position to its limit. Does not change the buffer.
-   */
+  /** The checksum of the bytes from the buffer's position to its limit. The buffer is unchanged. */
   static int of(ByteBuffer bytes) {
     return of(bytes, 0);
   }
 
-  /** Continues the checksum of earlier bytes. */
   static int of(ByteBuffer bytes, int earlier) {
     int crc = earlier;
     for (int at = bytes.position(); at < bytes.limit(); at++) {

@@ -7,20 +7,18 @@ import java.util.Optional;
 /**
  * Consecutive entries of one log.
  *
- * @param entries at least one
- * @param isCounted whether the position was counted from the files before it, because an open
- *     segment does not contain its position. If one of those files is missing, the position is
- *     wrong
+ * @param entries must not be empty
+ * @param isCounted whether the position was inferred from the preceding files, because an open
+ *     segment does not record its position. If one of those files is missing, the position is wrong
  */
 record EntryRun(List<RaftEntry> entries, boolean isCounted) {
-  /** The first index of a run whose position is unknown. */
+  /** Placeholder for the first index of a run whose position is unknown. */
   static final long UNPLACED = Long.MIN_VALUE / 2;
 
   EntryRun {
     if (entries.isEmpty()) throw new IllegalArgumentException("a run without entries");
   }
 
-  /** Divides entries with rising indexes into runs. */
   static List<EntryRun> of(List<RaftEntry> entries, boolean isCounted) {
     List<EntryRun> runs = new ArrayList<>();
     int begin = 0;
@@ -33,7 +31,7 @@ record EntryRun(List<RaftEntry> entries, boolean isCounted) {
     return runs;
   }
 
-  /** Whether it has an index at all. If not, only another copy can tell where it belongs. */
+  /** Whether the run's position is known. If not, it must be determined from another copy. */
   boolean isPlaced() {
     return first() > 0;
   }
@@ -56,7 +54,7 @@ record EntryRun(List<RaftEntry> entries, boolean isCounted) {
     return new EntryRun(entries.subList((int) (index - first()), entries.size()), isCounted);
   }
 
-  /** Joined with the preceding entries of another log. */
+  /** Returns this run, prefixed with the entries of {@code earlier} that precede it. */
   EntryRun after(EntryRun earlier) {
     List<RaftEntry> all =
         new ArrayList<>(earlier.entries.subList(0, (int) (first() - earlier.first())));
@@ -64,7 +62,6 @@ record EntryRun(List<RaftEntry> entries, boolean isCounted) {
     return new EntryRun(all, isCounted);
   }
 
-  /** The same entries at another position. */
   EntryRun movedTo(long index) {
     List<RaftEntry> moved = new ArrayList<>();
     for (RaftEntry entry : entries) moved.add(entry.movedTo(index + moved.size()));

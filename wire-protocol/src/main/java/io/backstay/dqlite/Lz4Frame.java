@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Checks a file in the LZ4 frame format: unpacks it and compares its checksum. Blocks that refer to
- * earlier blocks, as dqlite writes them, are not read by lz4-java.
+ * Checks a file in the LZ4 frame format: decompresses it and verifies its checksum. dqlite writes
+ * blocks that refer to earlier blocks, and lz4-java cannot read such frames.
  *
  * <pre>
  * u32 magic | u8 flags | u8 largest block | [u64 length of the content] | [u32 dictionary] | u8
@@ -25,7 +25,7 @@ final class Lz4Frame {
   private byte[] packed = new byte[0];
   private byte[] content = new byte[0];
 
-  /** Number of bytes that are already unpacked. Later blocks may refer to them. */
+  /** Number of bytes decompressed so far. Later blocks may refer to them. */
   private int filled;
 
   private Lz4Frame(DataInputStream in) {
@@ -34,20 +34,20 @@ final class Lz4Frame {
 
   /**
    * @param in exactly one frame
-   * @throws DamagedFileException if the content is not as it was packed
+   * @throws DamagedFileException if the content differs from what was compressed
    */
   static void check(DataInputStream in) throws IOException {
     try {
       new Lz4Frame(in).run();
     } catch (EOFException e) {
-      throw new DamagedFileException("its end is missing");
+      throw new DamagedFileException("it is truncated");
     } catch (IndexOutOfBoundsException e) {
       throw new DamagedFileException("it cannot be unpacked");
     }
   }
 
   private void run() throws IOException {
-    if (number() != MAGIC) throw new DamagedFileException("it is not in the LZ4 format");
+    if (number() != MAGIC) throw new DamagedFileException("it is not in LZ4 format");
     int flags = in.readUnsignedByte();
     int blockMax = 1 << (8 + 2 * ((in.readUnsignedByte() >> 4) & 7));
     boolean hasLength = (flags & 8) != 0;
@@ -66,7 +66,7 @@ final class Lz4Frame {
       throw new DamagedFileException("it has %d bytes instead of %d".formatted(total, length));
     if ((flags & 4) != 0 && number() != hash.value())
       throw new DamagedFileException("its checksum is wrong");
-    if (in.read() >= 0) throw new DamagedFileException("something follows its end");
+    if (in.read() >= 0) throw new DamagedFileException("it has trailing data");
   }
 
   private int number() throws IOException {
@@ -87,7 +87,7 @@ final class Lz4Frame {
     return filled - kept;
   }
 
-  /** Sequences of literals and a copy of earlier content; the last one has no copy. */
+  /** Decodes sequences. Each has literals and, unless it is the last, a back-reference. */
   private void unpack(int length) {
     int at = 0;
     while (at < length) {

@@ -7,8 +7,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * {@code cluster.yaml}, a list of nodes, and {@code info.yaml}, one node. Both use a small part of
- * YAML, and only that part is read: anything else is refused with its line.
+ * Reads and writes {@code cluster.yaml} (a list of nodes) and {@code info.yaml} (one node). Both
+ * use a small subset of YAML. Anything outside that subset is rejected with its line number.
  *
  * <pre>
  * - Address: 10.0.0.1:9001
@@ -26,7 +26,7 @@ public final class MembersFile {
   /**
    * Reads all nodes in the text.
    *
-   * @throws DamagedFileException with the number of the wrong line
+   * @throws DamagedFileException with the number of the invalid line
    */
   public static List<ClusterMember> read(String yaml) throws DamagedFileException {
     List<Map<String, String>> nodes = new ArrayList<>();
@@ -50,11 +50,12 @@ public final class MembersFile {
     String name = colon < 0 ? text : text.substring(0, colon).toLowerCase(Locale.ROOT);
     if (colon < 0 || !List.of(ADDRESS, ID, ROLE).contains(name))
       throw new DamagedFileException(
-          "line %d is '%s', and not an Address, an ID or a Role".formatted(line, text));
+          "line %d is '%s'; expected Address, ID or Role".formatted(line, text));
     String value = text.substring(colon + 2).strip().replaceAll("^([\"'])(.*)\\1$", "$2");
     if (node.put(name, value) != null)
       throw new DamagedFileException(
-          "line %d gives a node a second %s; each node begins with '- '".formatted(line, name));
+          "line %d contains a second %s for the same node; each node must begin with '- '"
+              .formatted(line, name));
   }
 
   private static ClusterMember member(Map<String, String> node) throws DamagedFileException {
@@ -67,11 +68,11 @@ public final class MembersFile {
           NodeRole.ofYaml(role)
               .orElseThrow(() ->
                   new DamagedFileException(
-                      "the role of %s is '%s'; 0 is a voter, 1 a stand-by, 2 a spare"
+                      "the role of %s is '%s'; expected 0 (voter), 1 (stand-by) or 2 (spare)"
                           .formatted(node.get(ADDRESS), role))));
     } catch (NumberFormatException e) {
       throw new DamagedFileException(
-          "the ID of %s is '%s', and not a number".formatted(node.get(ADDRESS), id));
+          "the ID of %s is '%s', not a number".formatted(node.get(ADDRESS), id));
     } catch (IllegalArgumentException e) {
       throw new DamagedFileException(e.getMessage());
     }
@@ -84,7 +85,6 @@ public final class MembersFile {
     return yaml.toString();
   }
 
-  /** Writes one node in the format of {@code info.yaml}. */
   static String one(ClusterMember member) {
     return fields(member, "", "");
   }

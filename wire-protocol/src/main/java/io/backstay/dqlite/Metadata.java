@@ -5,7 +5,7 @@ import java.nio.ByteOrder;
 
 /**
  * The term and the vote of a node. {@code metadata1} has the odd versions, {@code metadata2} the
- * even ones; the higher version counts.
+ * even ones; the higher version wins.
  *
  * <pre>
  * u64 1, the format | u64 version | u64 term | u64 id of the node that got the vote, 0 for none
@@ -16,9 +16,6 @@ record Metadata(long version, long term, long vote) {
   private static final long FORMAT = 1;
   private static final long NOBODY = 0;
 
-  /**
-   * The metadata of a node that took part in elections up to this term and may still vote in it.
-   */
   static Metadata atTerm(long term) {
     return new Metadata(1, term, NOBODY);
   }
@@ -31,7 +28,7 @@ record Metadata(long version, long term, long vote) {
     long format = in.getLong();
     Metadata read = new Metadata(in.getLong(), in.getLong(), in.getLong());
     if (format != FORMAT || read.version < 1 || read.term < 0)
-      throw new DamagedFileException("its content is not that of a metadata file");
+      throw new DamagedFileException("it is not a valid metadata file");
     return read;
   }
 

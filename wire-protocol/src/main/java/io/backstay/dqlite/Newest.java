@@ -14,12 +14,12 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The newest state that can be made from copies of the nodes of one cluster: a snapshot and all
- * entries after it. If one node lost a part of its log, the part comes from another node.
+ * The newest state that can be assembled from copies of the nodes of one cluster: a snapshot and
+ * all entries after it. If one node has lost part of its log, that part is taken from another node.
  *
- * <p>Parts of different nodes fit together because of two guarantees of Raft: if two logs have an
- * entry with the same index and term, they are the same up to it; and a snapshot contains only
- * entries that all later leaders have.
+ * <p>Two Raft guarantees make this safe. First, if two logs contain an entry with the same index
+ * and term, they are identical up to that entry. Second, every entry in a snapshot is present on
+ * all later leaders.
  */
 public final class Newest {
   private final List<NodeCopy> copies;
@@ -41,27 +41,24 @@ public final class Newest {
     this.copies = copies.stream().map(copy -> copy.in(configuration)).toList();
   }
 
-  /** Whether all changes that the cluster acknowledged are in this state. */
+  /** Whether this state contains every change that the cluster acknowledged. */
   public enum Acknowledged {
-    /**
-     * So many voters have a whole copy that each acknowledged change is in at least one of them.
-     */
+    /** Enough voters' copies are complete to guarantee that no acknowledged change is missing. */
     ALL,
     /**
-     * The cluster needs only one copy, and that one shows no loss. But no second copy confirms that
-     * none of its newest files was deleted, which leaves no trace.
+     * The cluster needs only one copy, and that copy shows no loss. However, deleting the copy's
+     * newest files would leave no trace, and there is no second copy to rule that out.
      */
     UNCONFIRMED,
 
-    /** Nodes without a copy may have acknowledged more. */
+    /** Nodes for which no copy was supplied may have acknowledged further changes. */
     UNKNOWN,
-    /** Entries that the voters had stored are lost, or cannot be used. */
+    /** Entries stored by the voters are lost or unusable. */
     INCOMPLETE,
-    /** The copies are of two clusters: see {@link SplitCluster}. */
+    /** The copies come from two different clusters: see {@link SplitCluster}. */
     SPLIT
   }
 
-  /** The beginning and the end of the log. */
   private record End(NodeCopy copy, Optional<EntryRun> run, Optional<RaftSnapshot> snapshot) {
     Position position() {
       return run.map(log -> new Position(log.entries().getLast().term(), log.last()))
@@ -69,7 +66,7 @@ public final class Newest {
     }
   }
 
-  /** Empty if no copy has a state that can be used. */
+  /** Empty if no copy has a usable state. */
   public static Optional<Newest> of(List<NodeCopy> copies) throws IOException {
     List<NodeCopy> aligned = Alignment.of(copies);
     List<End> ends = new ArrayList<>();
@@ -85,7 +82,9 @@ public final class Newest {
         return Optional.of(
             new Newest(
                 aligned,
-                best(aligned, its -> new Position(its.term(), its.index()).equals(end.position())),
+                best(
+                    aligned,
+                    value -> new Position(value.term(), value.index()).equals(end.position())),
                 List.of(),
                 unusable));
       Optional<Newest> made = complete(aligned, end.run().orElseThrow(), unusable);
@@ -95,7 +94,7 @@ public final class Newest {
     return Optional.empty();
   }
 
-  /** Adds the entries before the run, until a snapshot or the very first entry is reached. */
+  /** Prepends earlier entries to the run until a snapshot or the very first entry is reached. */
   private static Optional<Newest> complete(
       List<NodeCopy> copies, EntryRun end, Optional<NodeCopy> unusable) throws IOException {
     EntryRun run = end;
@@ -121,8 +120,8 @@ public final class Newest {
   }
 
   /**
-   * The fitting snapshot with the best evidence: a checksum of its own, or else the same pages on
-   * another node. Among equals, the newest one.
+   * The matching snapshot with the best evidence of integrity: its own checksum, or else identical
+   * pages in another node's snapshot. Ties go to the newest snapshot.
    */
   private static Optional<RaftSnapshot> best(List<NodeCopy> copies, Predicate<RaftSnapshot> fits) {
     List<RaftSnapshot> all = copies.stream().flatMap(copy -> copy.snapshots().stream()).toList();
@@ -151,7 +150,7 @@ public final class Newest {
   private static boolean isBefore(EntryRun earlier, EntryRun log) {
     if (earlier.first() >= log.first() || earlier.last() < log.first() - 1) return false;
     RaftEntry first = log.entries().getFirst();
-    // A leader writes all entries of its term itself, so two consecutive ones belong together.
+    // Only one leader writes in a term, so consecutive entries of one term are from the same log.
     return earlier.last() == first.index() - 1
         ? earlier.entries().getLast().term() == first.term()
         : earlier.at(first.index()).filter(first::isSameAs).isPresent();
@@ -162,7 +161,7 @@ public final class Newest {
       if (entry.type() == RaftEntry.MEMBERS) return Configuration.read(entry.data());
     return snapshot
         .map(RaftSnapshot::configuration)
-        .orElseThrow(() -> new DamagedFileException("the log does not say who the members are"));
+        .orElseThrow(() -> new DamagedFileException("the log contains no member list"));
   }
 
   public Position position() {
@@ -184,25 +183,21 @@ public final class Newest {
     return entries;
   }
 
-  /** All copies, including damages that only a comparison shows. */
+  /** All copies, annotated with any damage found by comparing them. */
   public List<NodeCopy> copies() {
     return copies;
   }
 
-  /** The copies that end exactly here. */
+  /** The copies whose logs end exactly at this state. */
   public List<NodeCopy> newestCopies() {
     return copies.stream().filter(copy -> copy.end().equals(position())).toList();
   }
 
-  /**
-   * A copy with a newer end that cannot be used, because entries before it are missing in all
-   * copies.
-   */
+  /** A copy whose newest entries are unusable, because no copy has the entries before them. */
   public Optional<NodeCopy> unusable() {
     return unusable;
   }
 
-  /** The highest term that any copy knows. */
   long highestTerm() {
     return copies.stream()
         .mapToLong(copy -> Math.max(copy.term(), copy.end().term()))
@@ -210,7 +205,7 @@ public final class Newest {
         .orElse(0);
   }
 
-  /** Whether the copies are of two clusters. */
+  /** Present if the copies come from two different clusters. */
   public Optional<SplitCluster> split() {
     return SplitCluster.of(copies);
   }
@@ -218,17 +213,17 @@ public final class Newest {
   /**
    * Call this before the state is used for a recovery.
    *
-   * @throws RefusedException if a person has to choose one of two clusters
+   * @throws RefusedException if an operator has to choose one of two clusters
    */
   public Newest requireOneCluster() throws RefusedException {
     Optional<SplitCluster> split = split();
     if (split.isEmpty()) return this;
     throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "these nodes are of two clusters")
+        Refusal.of(RefusalCode.WRONG_STATE, "these nodes belong to two different clusters")
             .found(
-                "one cluster (the recovered one, if there was a recovery): %s; the other one: %s"
+                "first cluster (the recovered one, if any): %s; second cluster: %s"
                     .formatted(names(split.get().recovered()), names(split.get().old())))
-            .next("leave out the nodes of the cluster that you do not want"));
+            .next("specify only the nodes of the cluster that you want to keep"));
   }
 
   private static String names(List<NodeCopy> copies) {
@@ -238,19 +233,13 @@ public final class Newest {
         .collect(Collectors.joining(", "));
   }
 
-  /**
-   * Number of voters that must have a whole copy, so that each acknowledged change is in one of
-   * them.
-   */
+  /** Number of complete voter copies needed to guarantee that no acknowledged change is missing. */
   public int votersNeeded() {
     int voters = configuration.voters().size();
     return voters - voters / 2;
   }
 
-  /**
-   * Voters whose copy has all entries that the node had stored, or no newer entries than this
-   * state.
-   */
+  /** Voters whose copy is complete, or whose node stored nothing newer than this state. */
   public List<ClusterMember> wholeVoters() {
     return configuration.voters().stream()
         .filter(voter -> copies.stream().anyMatch(copy -> copy.isOf(voter) && isCovered(copy)))

@@ -16,9 +16,9 @@ import java.util.stream.Stream;
  * @param runs readable parts of its log, in order
  * @param snapshots usable snapshots, the newest one last
  * @param storedIndex index of the last entry that the node had stored, even if it is not readable
- *     any more; {@link #UNKNOWN} if that cannot be found out
+ *     any more; {@link #UNKNOWN} if that cannot be determined
  * @param isEndWhole whether the end of the log is complete
- * @param damages all damages that were found
+ * @param damages all damage found
  */
 public record NodeCopy(
     Path directory,
@@ -51,34 +51,33 @@ public record NodeCopy(
     return snapshots.isEmpty() ? Optional.empty() : Optional.of(snapshots.getLast().index());
   }
 
-  /** "2-979, 1025-1500". */
+  /** The index ranges as text, such as "2-979, 1025-1500". */
   public String logText() {
     return String.join(
         ", ", runs.stream().map(run -> "%d-%d".formatted(run.first(), run.last())).toList());
   }
 
-  /** Whether data are missing that the node had stored. An interrupted write does not count. */
+  /** Whether any data stored by the node is missing. An interrupted write does not count. */
   public boolean isDamaged() {
     return damages.stream().anyMatch(damage -> damage.kind() != Damage.Kind.INTERRUPTED_WRITE);
   }
 
-  /** Whether the node had stored entries that a log with this end does not have. */
   boolean hadMoreThan(Position end) {
     return (storedIndex != UNKNOWN && storedIndex > end.index() && term <= end.term())
         || damages.stream().anyMatch(damage -> damage.kind() == Damage.Kind.ENTRIES_UNUSABLE);
   }
 
   boolean isOf(ClusterMember member) {
-    return node.filter(its -> its.id() == member.id()).isPresent();
+    return node.filter(clusterMember -> clusterMember.id() == member.id()).isPresent();
   }
 
   boolean hasAddress(String address) {
-    return node.filter(its -> its.address().equals(address)).isPresent();
+    return node.filter(member -> member.address().equals(address)).isPresent();
   }
 
   /**
-   * Sets the node. Programs such as LXD write no {@code info.yaml}, so the name of a copy's
-   * directory must be the address of its node.
+   * Identifies the copy's node. Programs such as LXD write no {@code info.yaml}; in that case, the
+   * copy's directory must be named after the node's address.
    */
   NodeCopy in(Configuration cluster) {
     if (node.isPresent()) return this;
@@ -88,7 +87,6 @@ public record NodeCopy(
     return new NodeCopy(directory, named, term, runs, snapshots, storedIndex, isEndWhole, damages);
   }
 
-  /** The same copy with other positions of its entries, and the resulting damage. */
   NodeCopy with(List<EntryRun> others, long otherStoredIndex, Damage damage) {
     List<Damage> more = new ArrayList<>(damages);
     more.add(damage);
@@ -104,7 +102,6 @@ public record NodeCopy(
         more);
   }
 
-  /** The same copy, in which adjacent runs are joined. */
   NodeCopy joined() {
     List<EntryRun> joined = new ArrayList<>();
     for (EntryRun run : runs.stream().sorted(Comparator.comparingLong(EntryRun::first)).toList()) {

@@ -30,17 +30,17 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The directory of a node on its own machine, and its replacement by a recovered one.
+ * A node's directory on its own host, and the steps that replace it with a recovered one.
  *
  * <pre>
  *   global                       the files of the node
  *   global.recovered-3f2a91bc    the new ones, until all nodes have theirs
- *   global.old-3f2a91bc          the former ones; nobody deletes them
+ *   global.old-3f2a91bc          the old ones; never deleted
  * </pre>
  *
- * <p>The old directories of all nodes are put aside before the first new one is installed.
- * Otherwise, two old nodes that find each other could overwrite the recovered data. Each step can
- * be repeated, because the names show which steps were done.
+ * <p>The old directories of all nodes are quarantined before the first new one is installed.
+ * Otherwise, two old nodes that find each other could overwrite the recovered data. Each step is
+ * idempotent, because the directory names show which steps are complete.
  */
 public final class NodeHome {
   private static final String RECOVERED = ".recovered-";
@@ -49,7 +49,7 @@ public final class NodeHome {
   private static final int STICKY = 01000;
   private static final int OTHERS_WRITE = 02;
 
-  /** The files may contain secrets. At the end, the new directory gets the mode of the old one. */
+  /** The files may contain secrets. The old directory's mode is applied only at the end. */
   private static final FileAttribute<Set<PosixFilePermission>> FOR_OWNER =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
@@ -68,11 +68,11 @@ public final class NodeHome {
 
   /** Finds the processes that write to a file. */
   public interface Users {
-    /** The writing process, such as "process 4711 (lxd)". */
+    /** The process that is writing to the file, such as "process 4711 (lxd)". */
     Optional<String> of(Path file) throws IOException;
   }
 
-  /** A file that a recovery reads, and stores under the same name. */
+  /** A file that a recovery reads and then writes back under the same name. */
   public record StoredFile(String name, long sizeBytes) {
     public StoredFile {
       checked(name);
@@ -85,9 +85,9 @@ public final class NodeHome {
   }
 
   /**
-   * The directory at a path, which may be a link.
+   * Finds the node's directory. The path may be a link.
    *
-   * @throws RefusedException if it is not there, or a node runs in it
+   * @throws RefusedException if the directory is missing, or a node is running in it
    */
   public static NodeHome find(Path path, Users users) throws IOException, RefusedException {
     if (!Files.isDirectory(path)) throw missing(path);
@@ -96,13 +96,13 @@ public final class NodeHome {
     found.requireUnused(found.home);
     if (found.files().isEmpty())
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "this is not the directory of a dqlite node")
-              .found("%s has no files such as metadata1 and open-1".formatted(path))
-              .next("give the directory that has them"));
+          Refusal.of(RefusalCode.NOT_FOUND, "this is not a dqlite node directory")
+              .found("%s contains no dqlite files, such as metadata1 or open-1".formatted(path))
+              .next("specify the directory that contains these files"));
     return found;
   }
 
-  /** Like {@link #at}, but the directory may be missing, because it may have been put aside. */
+  /** Like {@link #find}, but the directory may be missing, because it may have been quarantined. */
   public static NodeHome at(Path path, Users users) throws IOException {
     Path target =
         Files.isSymbolicLink(path) ? path.resolveSibling(Files.readSymbolicLink(path)) : path;
@@ -124,22 +124,23 @@ public final class NodeHome {
       }
     }
     Refusal refusal =
-        Refusal.of(RefusalCode.NOT_FOUND, "there is no such directory")
+        Refusal.of(RefusalCode.NOT_FOUND, "the directory does not exist")
             .found("nothing at " + path)
-            .next("give the directory that has the files metadata1 and open-1");
+            .next("specify the directory that contains the files metadata1 and open-1");
     return new RefusedException(
         old.isEmpty()
             ? refusal
             : refusal
-                .found("a recovery that was interrupted put it aside: " + String.join(", ", old))
-                .next("rename %s to %s, and repeat the command".formatted(old.getLast(), path)));
+                .found(
+                    "an interrupted recovery renamed the directory to: " + String.join(", ", old))
+                .next("rename %s to %s, then rerun the command".formatted(old.getLast(), path)));
   }
 
   public Path path() {
     return home;
   }
 
-  /** The path of the former directory after a recovery. */
+  /** The path to which a recovery moves the old directory. */
   public static String old(String path, String run) {
     return path + OLD + run;
   }
@@ -157,9 +158,9 @@ public final class NodeHome {
       Optional<String> user = users.of(file);
       if (user.isPresent())
         throw new RefusedException(
-            Refusal.of(RefusalCode.IN_USE, "a node still runs in this directory")
+            Refusal.of(RefusalCode.IN_USE, "a node is still running in this directory")
                 .found("%s writes to %s".formatted(user.get(), file))
-                .next("stop the program on all machines of the cluster, and repeat the command"));
+                .next("stop the application on every host in the cluster, then rerun the command"));
     }
   }
 
@@ -172,7 +173,7 @@ public final class NodeHome {
     }
   }
 
-  /** The files that a recovery reads, by name. */
+  /** The files that a recovery reads, sorted by name. */
   public List<StoredFile> files() throws IOException {
     List<StoredFile> files = new ArrayList<>();
     for (Path file : all(home)) {
@@ -182,7 +183,7 @@ public final class NodeHome {
     return files;
   }
 
-  /** A value that changes with each write and each start of the node. */
+  /** A value that changes whenever the node writes or starts. */
   public String state() throws IOException {
     StringBuilder text = new StringBuilder();
     for (Path file : all(home))
@@ -202,7 +203,7 @@ public final class NodeHome {
     }
   }
 
-  /** A part of a file, from an offset up to a maximum length. */
+  /** Reads up to {@code bytesMax} bytes of a file, starting at an offset. */
   public byte[] read(String file, long offset, int bytesMax) throws IOException {
     try (FileChannel in =
         FileChannel.open(
@@ -219,24 +220,24 @@ public final class NodeHome {
 
   private static String checked(String file) {
     if (file.indexOf('/') < 0 && CopyReader.reads(file)) return file;
-    throw new IllegalArgumentException("'%s' is no file of a dqlite node".formatted(file));
+    throw new IllegalArgumentException("'%s' is not a dqlite node file".formatted(file));
   }
 
   /**
-   * Writes a part of a file to the new directory. The first part replaces an existing file. The
-   * files become durable with {@link #putAside}.
+   * Writes a part of a file to the new directory. The first part replaces an existing file. {@link
+   * #setAside} makes the files durable.
    */
   public void write(String run, String file, long offset, byte[] part)
       throws IOException, RefusedException {
     String name = checked(file);
-    // Nobody has approved it yet, so only a node's directory gets another one next to it (rule U2).
+    // The step is not approved yet, so require a real node directory next to the new one (rule U2).
     boolean isNode = Files.isDirectory(home) && !files().isEmpty();
     if (!isNode && !Files.exists(old(run))) throw missing(home);
     Path made = recovered(run);
     requireTrustedParents();
     requireNoLink(made);
     if (!Files.exists(made)) Files.createDirectory(made, FOR_OWNER);
-    // Another user could exchange it at this moment.
+    // Do not follow links: another user could replace the directory at this moment.
     try (DirectoryStream<Path> parent = Files.newDirectoryStream(made.getParent());
         SecureDirectoryStream<Path> directory =
             ((SecureDirectoryStream<Path>) parent)
@@ -250,8 +251,8 @@ public final class NodeHome {
   }
 
   /**
-   * Another user who can rename what is in a parent directory could let us copy secrets to a place
-   * of his own, or give the cluster his data (rule U5).
+   * Refuses to continue if another user can rename entries in a parent directory. That user could
+   * redirect the secrets we copy, or feed their own data to the cluster (rule U5).
    */
   private void requireTrustedParents() throws IOException, RefusedException {
     Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
@@ -260,39 +261,40 @@ public final class NodeHome {
       boolean isOthers = !owner.equals(ROOT) && !owner.equals(user);
       if (!isOthers && !isOpen(at)) continue;
       throw new RefusedException(
-          Refusal.of(RefusalCode.UNUSABLE_PATH, "another user could exchange this directory")
+          Refusal.of(RefusalCode.UNUSABLE_PATH, "another user could replace this directory")
               .attempted("recover the dqlite node in " + home)
               .found(
                   isOthers
                       ? "%s belongs to %s".formatted(at, Files.getOwner(at).getName())
-                      : "every user can write in " + at)
+                      : "all users can write to " + at)
               .next(
-                  "copy the directories of all nodes to a place of your own, and use 'backstay raft recover' without --in-place"));
+                  "copy all node directories to a location that only you can write to, then"
+                      + " run 'backstay raft recover' without --in-place"));
     }
   }
 
-  /** In a sticky directory such as /tmp, nobody can rename what belongs to others. */
+  /** In a sticky directory such as /tmp, users cannot rename each other's files. */
   private static boolean isOpen(Path directory) throws IOException {
     int mode = (int) Files.getAttribute(directory, "unix:mode");
     return (mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0;
   }
 
-  /** Another user could have put it there, to let us write elsewhere (rule U5). */
+  /** Refuses a link: another user could have planted it to redirect our writes (rule U5). */
   private static void requireNoLink(Path made) throws RefusedException {
     if (!Files.isSymbolicLink(made)) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNUSABLE_PATH, "a link is in the place of the new directory")
+        Refusal.of(RefusalCode.UNUSABLE_PATH, "there is a link where the new directory should be")
             .found(made.toString())
-            .next("find out who made it, remove it, and repeat the command"));
+            .next("find out who created the link, remove it, then rerun the command"));
   }
 
   /**
    * Checks that the new directory is complete, and renames the old one.
    *
-   * @param state state of the directory when it was read
-   * @param end of the log in the new directory
+   * @param state the old directory's state when it was read
+   * @param end the end of the log in the new directory
    */
-  public void putAside(String run, String state, Position end)
+  public void setAside(String run, String state, Position end)
       throws IOException, RefusedException {
     if (Files.exists(old(run))) return;
     requireNoLink(recovered(run));
@@ -300,12 +302,12 @@ public final class NodeHome {
     if (!state().equals(state))
       throw new RefusedException(
           Refusal.of(RefusalCode.VERSION_CONFLICT, "the node has run since its files were read")
-              .found("other files in " + home)
-              .next("stop the program on all machines of the cluster, and repeat the command"));
+              .found("changed files in " + home)
+              .next("stop the application on every host in the cluster, then rerun the command"));
     NodeCopy made = CopyReader.read(recovered(run));
     if (!made.damages().isEmpty() || !made.end().equals(end))
       throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "the new directory did not arrive as it was sent")
+          Refusal.of(RefusalCode.CORRUPT, "the new directory differs from what was sent")
               .found(
                   "%s ends at %s instead of %s: %s"
                       .formatted(made.directory(), made.end(), end, made.damages()))
@@ -316,12 +318,12 @@ public final class NodeHome {
     try {
       requireUnused(old(run));
     } catch (RefusedException e) {
-      Files.move(old(run), home); // The node was started at this moment.
+      Files.move(old(run), home); // The node was started in the meantime.
       throw e;
     }
   }
 
-  /** Copies certificates and the like to the new directory, and sets the same owner. */
+  /** Copies certificates and similar files to the new directory, preserving the owner. */
   private void adopt(Path made) throws IOException {
     List<Path> own = all(home);
     for (Path file : own) {
@@ -347,30 +349,30 @@ public final class NodeHome {
     }
   }
 
-  /** Whether the new directory still waits for its final name. */
+  /** Whether the new directory still needs its final rename. */
   public boolean isToInstall(String run) {
     return Files.exists(recovered(run), LinkOption.NOFOLLOW_LINKS);
   }
 
-  /** Renames the new directory to the name of the one that was put aside. */
+  /** Renames the new directory to the old directory's original name. */
   public void install(String run) throws IOException, RefusedException {
     Path made = recovered(run);
     if (!Files.exists(old(run)))
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "the old directory was not put aside")
+          Refusal.of(RefusalCode.WRONG_STATE, "the old directory was not renamed")
               .found("no " + old(run)));
     if (!Files.exists(made)) return;
     if (Files.exists(home))
       throw new RefusedException(
-          Refusal.of(RefusalCode.ALREADY_EXISTS, "the program was started too early")
-              .found("it has made " + home)
-              .next("stop it, and rename that directory"));
+          Refusal.of(RefusalCode.ALREADY_EXISTS, "the application was started too early")
+              .found("it has created " + home)
+              .next("stop the application and rename that directory"));
     Files.move(made, home);
     sync(home.getParent());
   }
 
   /** Restores the old directory, and deletes the new one. Does nothing after {@link #install}. */
-  public void putBack(String run) throws IOException {
+  public void rollBack(String run) throws IOException {
     if (Files.exists(old(run)) && !Files.exists(home)) Files.move(old(run), home);
     Path made = recovered(run);
     if (!Files.exists(made)) return;

@@ -9,7 +9,7 @@ public enum NodeRole {
   VOTER(0, 1),
   /** Has the data, but no vote. */
   STAND_BY(1, 0),
-  /** Has neither. */
+  /** Has neither a vote nor the data. */
   SPARE(2, 2);
 
   private final int inYaml;

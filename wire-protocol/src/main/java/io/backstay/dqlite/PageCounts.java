@@ -9,9 +9,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Detects missing entries from the content of a log. SQLite stores the size of a database in page
- * 1, and rewrites that page whenever the database grows. So a transaction that writes beyond the
- * last known size proves that an earlier one is missing. A gap without growth cannot be detected.
+ * Detects missing entries by examining the content of a log. SQLite stores the size of a database
+ * in page 1, and rewrites that page whenever the database grows. So a transaction that writes
+ * beyond the last known size proves that an earlier transaction is missing. A gap can be detected
+ * only if the missing entries grew the database.
  *
  * <pre>
  * u8 1, the format | u8 2: pages of a transaction | 6 unused bytes
@@ -25,12 +26,10 @@ final class PageCounts {
   private static final int FRAMES = 2;
   private static final int COUNT_IN_FIRST_PAGE = 28;
 
-  /** The number of pages of each database, once the log has shown it. */
   private final Map<ByteBuffer, Long> counts = new HashMap<>();
 
   private PageCounts() {}
 
-  /** Whether the content proves that entries are missing between two runs. */
   static boolean proveGap(EntryRun before, EntryRun after) throws IOException {
     PageCounts databases = new PageCounts();
     databases.fit(before.entries());
@@ -44,7 +43,8 @@ final class PageCounts {
       try {
         allFit &= fits(ByteBuffer.wrap(entry.data()).order(ByteOrder.LITTLE_ENDIAN));
       } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
-        counts.clear(); // A command of an unknown layout may have changed any size.
+        counts
+            .clear(); // A command with an unknown layout may have changed the size of any database.
       }
     }
     return allFit;
@@ -53,7 +53,8 @@ final class PageCounts {
   private boolean fits(ByteBuffer command) {
     if (command.get(0) != FORMAT || command.get(1) != FRAMES) return true;
     command.position(Long.BYTES);
-    while (command.getLong() >>> 56 != 0) {} // The last word of the name ends with a zero.
+    while (command.getLong() >>> 56
+        != 0) {} // The name ends with the first 8-byte word whose last byte is zero.
     ByteBuffer name = ByteBuffer.allocate(command.position() - Long.BYTES);
     for (int at = Long.BYTES; command.get(at) != 0; at++) name.put(command.get(at));
     name.flip();
@@ -69,7 +70,7 @@ final class PageCounts {
           command.getInt(head + 24 + pages * Long.BYTES + i * pageBytes + COUNT_IN_FIRST_PAGE);
       counts.put(name, Integer.toUnsignedLong(Integer.reverseBytes(count)));
     }
-    // Only a part of a transaction: its page 1 may follow, or it may be rolled back.
+    // The transaction is incomplete: page 1 may still follow, or a rollback may occur.
     if (command.get(head + 12) == 0 || pageBytes == 0) counts.remove(name);
     return highest <= counts.getOrDefault(name, Long.MAX_VALUE);
   }

@@ -1,10 +1,10 @@
 package io.backstay.dqlite;
 
 /**
- * The end of a log. To compare two logs, first the terms of their last entries count, then the
- * indexes. A former leader may have a longer log than its successor, and still an older one.
+ * The end of a log. Logs are compared by the term of their last entry first, then by index. A
+ * previous leader's log can therefore be longer than its successor's and still be older.
  *
- * @param term treated as signed, because no cluster reaches such high terms
+ * @param term treated as signed, because no cluster reaches terms high enough to matter
  */
 public record Position(long term, long index) implements Comparable<Position> {
   public static final Position NONE = new Position(0, 0);

@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * One entry of a log. Its data stay in the file.
+ * One entry of a log. Its data is not loaded into memory.
  *
  * @param index position in the log, from 1
- * @param term in which a leader made it
- * @param type as stored: 1 a command, 2 a barrier, 3 the members of the cluster
- * @param crc of the data
- * @param offsetBytes where in the file the data begin
+ * @param term the term in which a leader created the entry
+ * @param type as stored: 1 for a command, 2 for a barrier, 3 for the cluster membership
+ * @param crc checksum of the data
+ * @param offsetBytes offset of the data in the file
  */
 record RaftEntry(
     long index, long term, int type, int crc, Path file, long offsetBytes, int lengthBytes) {
@@ -21,7 +21,7 @@ record RaftEntry(
   static final int BARRIER = 2;
   static final int MEMBERS = 3;
 
-  /** Of all entries of this index, a term has only one. */
+  /** A term has only one entry at each index. */
   boolean isSameAs(RaftEntry other) {
     return term == other.term && type == other.type && crc == other.crc;
   }
@@ -37,9 +37,9 @@ record RaftEntry(
   }
 
   /**
-   * Reads from its file.
+   * Reads the entry's data from its file.
    *
-   * @throws DamagedFileException if it has changed since
+   * @throws DamagedFileException if the data has changed since it was first read
    */
   byte[] data(FileChannel in) throws IOException {
     byte[] bytes = new byte[lengthBytes];
@@ -51,7 +51,7 @@ record RaftEntry(
       at += read;
     }
     if (data.hasRemaining() || Crc.of(data.flip()) != crc)
-      throw new DamagedFileException(file + " changed while it was read");
+      throw new DamagedFileException(file + " changed while it was being read");
     return bytes;
   }
 }

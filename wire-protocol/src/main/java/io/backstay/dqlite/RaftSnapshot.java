@@ -11,21 +11,21 @@ import java.nio.file.Path;
 import java.util.OptionalLong;
 
 /**
- * The database as it was after one entry of the log. The file without an ending has the data, in
- * most clusters as an LZ4 frame. The one with the ending {@code .meta} has the members:
+ * The database as it was after one entry of the log. The file without an extension contains the
+ * data, usually as an LZ4 frame. The {@code .meta} file lists the members:
  *
  * <pre>
  * u64 1, the format | u64 CRC of all that follows
  * u64 index of the entry with the members | u64 length | {@link Configuration}
  * </pre>
  *
- * @param file with the data
- * @param term of the last entry that it contains
- * @param index of that entry
- * @param timestamp time since the start of the machine, so it can only be compared within one boot
- * @param configurationIndex of the entry that set the members
- * @param unchecked a checksum of the pages that no checksum in the file covers; empty if the file
- *     is compressed, which covers everything
+ * @param file the data file
+ * @param term term of the snapshot's last entry
+ * @param index index of that entry
+ * @param timestamp time since the host booted, so it can only be compared within one boot
+ * @param configurationIndex index of the entry that set the members
+ * @param unchecked our own checksum of the pages that the file's checksums do not cover; empty for
+ *     a compressed file, whose checksum covers everything
  */
 record RaftSnapshot(
     Path file,
@@ -39,23 +39,24 @@ record RaftSnapshot(
   private static final long FORMAT = 1;
   private static final int CHECKED_FROM = 16;
 
-  /** Reads both files of a snapshot completely. The numbers are in their names. */
+  /** Reads both files of a snapshot in full. The numeric arguments come from the file names. */
   static RaftSnapshot read(Path file, long term, long index, long timestamp) throws IOException {
-    if (!Files.exists(file)) throw new DamagedFileException("the file with its data is missing");
+    if (!Files.exists(file)) throw new DamagedFileException("its data file is missing");
     if (!Files.exists(meta(file)))
-      throw new DamagedFileException("the file with its members is missing");
+      throw new DamagedFileException("its member list file is missing");
     ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(meta(file))).order(ByteOrder.LITTLE_ENDIAN);
     try {
-      if (in.getLong() != FORMAT) throw new DamagedFileException("its members are unreadable");
+      if (in.getLong() != FORMAT) throw new DamagedFileException("its member list is unreadable");
       int crc = (int) in.getLong();
       long configurationIndex = in.getLong();
       long length = in.getLong();
       if (length < 1 || length > in.remaining())
-        throw new DamagedFileException("its members are incomplete");
+        throw new DamagedFileException("its member list is incomplete");
       in.limit(in.position() + (int) length);
       byte[] configuration = new byte[(int) length];
       in.get(configuration).position(CHECKED_FROM);
-      if (Crc.of(in) != crc) throw new DamagedFileException("the checksum of its members is wrong");
+      if (Crc.of(in) != crc)
+        throw new DamagedFileException("the checksum of its member list is wrong");
       return new RaftSnapshot(
           file,
           term,
@@ -65,7 +66,7 @@ record RaftSnapshot(
           Configuration.read(configuration),
           checkData(file));
     } catch (BufferUnderflowException e) {
-      throw new DamagedFileException("its members are incomplete");
+      throw new DamagedFileException("its member list is incomplete");
     }
   }
 

@@ -20,13 +20,13 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Writes a directory for each node of the recovered cluster. All get the same data, so it does not
- * matter which one starts first or wins the first election.
+ * Writes a directory for each node of the recovered cluster. All nodes get the same data, so it
+ * does not matter which node starts first or wins the first election.
  *
- * <p>The log ends with a new entry that names the members. Its term is higher than any that a copy
- * knows: a node that returns with its old directory has an older log and cannot become the leader
- * of the new nodes. Nodes without a copy may have gone through more elections, so the term is far
- * higher.
+ * <p>The log ends with a new entry that names the members. Its term is higher than any in the
+ * copies, so a node that returns with its old directory has an older log and cannot become the
+ * leader of the new nodes. Nodes for which no copy was supplied may have gone through more
+ * elections, so the new term is higher by a wide margin.
  */
 public final class Recovery {
   static final long TERMS_AHEAD = 1000;
@@ -47,22 +47,22 @@ public final class Recovery {
   /**
    * The new directory of one node.
    *
-   * @param hadCopy whether a copy of this node was given
+   * @param hadCopy whether a copy of this node was supplied
    * @param otherFiles files from that copy, such as certificates
    */
   public record Made(
       ClusterMember node, Path directory, boolean hadCopy, List<String> otherFiles) {}
 
   /**
-   * Writes directories with the addresses of the nodes as names. The target directory appears only
-   * after all files are durable and were read back without an error.
+   * Writes one directory per node, named after the node's address. The target directory appears
+   * only after all files are durable and have been read back without error.
    *
    * @param target must not exist yet
    */
   public static List<Made> write(Newest newest, Configuration configuration, Path target)
       throws IOException {
     if (configuration.voters().isEmpty())
-      throw new IllegalArgumentException("no node of the new cluster is a voter");
+      throw new IllegalArgumentException("the new cluster has no voter");
     Path parent = target.toAbsolutePath().getParent();
     Files.createDirectories(parent);
     Path unfinished = Files.createTempDirectory(parent, target.getFileName() + ".unfinished");
@@ -81,13 +81,13 @@ public final class Recovery {
       Files.move(unfinished, target);
       sync(parent);
     } finally {
-      // After the move, nothing is left there.
+      // After a successful move, there is nothing left to delete.
       deleteAll(unfinished);
     }
     return made;
   }
 
-  /** The end of the log that all nodes get. */
+  /** The end position of the log that every node receives. */
   public static Position end(Newest newest) {
     return new Recovery(newest, newest.configuration()).end;
   }
@@ -149,7 +149,6 @@ public final class Recovery {
     write(directory, "%016d-%016d".formatted(first, last), segment.bytes());
   }
 
-  /** Copies certificates and the like from the copy of the same node. */
   private static List<String> copyOthers(Path own, Path directory) throws IOException {
     TreeSet<String> copied = new TreeSet<>();
     try (Stream<Path> files = Files.list(own)) {
@@ -169,12 +168,12 @@ public final class Recovery {
     return NOT_COPIED.contains(name) || name.startsWith("tmp-") || CopyReader.reads(name);
   }
 
-  /** Reads the new directory back, because nodes start only if it is complete. */
+  /** Verifies the new directory by reading it back. A node cannot start from an incomplete one. */
   private void requireGood(Path directory) throws IOException {
     NodeCopy read = CopyReader.read(directory);
     if (!read.damages().isEmpty() || !read.end().equals(end) || read.term() != end.term())
       throw new DamagedFileException(
-          "%s was read again and is not as it was written: %s, %s"
+          "%s was read back and differs from what was written: %s, %s"
               .formatted(directory, read.end(), read.damages()));
   }
 
@@ -195,7 +194,7 @@ public final class Recovery {
     }
   }
 
-  /** Accessible only to its owner, like the files of the nodes themselves. */
+  /** Creates a file with owner-only access, as the nodes themselves do. */
   private static FileChannel create(Path file) throws IOException {
     FileChannel created =
         FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);

@@ -21,10 +21,10 @@ import java.util.OptionalLong;
  *     the data of all entries
  * </pre>
  *
- * A closed segment ends after its last batch. An open one is as long as it may become, and its rest
- * is zero.
+ * A closed segment ends after its last batch. An open one is preallocated to its full size, and the
+ * unused part is zero.
  *
- * @param entries up to the first batch that cannot be read
+ * @param entries the entries before the first unreadable batch
  */
 record Segment(Path file, List<RaftEntry> entries, End end) {
   static final long FORMAT = 1;
@@ -32,34 +32,34 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
   static final int BATCH_HEAD_BYTES = 16;
   static final int ENTRY_HEAD_BYTES = 16;
 
-  /** Maximum number of entries in a batch: their headers must fit into a segment of normal size. */
+  /** Maximum number of entries in a batch: their headers must fit into a normal-sized segment. */
   static final int BATCH_ENTRIES_MAX = (8 << 20) / ENTRY_HEAD_BYTES;
 
   /**
-   * Maximum size of batches that are searched after a damage. Larger ones are too rare for the time
-   * that this takes.
+   * When searching past damage, only batches with at most this many entries are considered. Larger
+   * batches are too rare to justify the search time.
    */
   private static final int SOUGHT_ENTRIES_MAX = 1000;
 
-  /** Segments have 8 MiB. Only one with a very large entry is longer. */
+  /** Segments are 8 MiB, unless they hold a very large entry. */
   private static final long SIZE_BYTES_MAX = 1 << 30;
 
-  /** The reason why the entries end. */
+  /** Where the readable entries end. */
   enum End {
     /** At the end of the file. */
     OF_FILE,
     /** At a part that was never written. */
     UNUSED,
-    /** At unreadable data without entries after them: the last write was not finished. */
+    /** At unreadable data with no entries after it: the last write was interrupted. */
     INTERRUPTED,
-    /** At unreadable data, although entries follow. */
+    /** At unreadable data that is followed by more entries. */
     DAMAGED,
     /** In the middle of a batch: the end of the file is missing. */
     CUT
   }
 
   /**
-   * @param first index of the first entry: an open segment does not contain it
+   * @param first index of the first entry, which an open segment does not record
    */
   static Segment read(Path file, long first) throws IOException {
     ByteBuffer in = content(file);
@@ -73,9 +73,9 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
   }
 
   /**
-   * All sound entries of a damaged segment whose index is certain, also those after the damage. A
-   * sound batch header says how many entries to skip. After a damaged header, indexes can only be
-   * counted back from the end of a closed segment.
+   * From a damaged segment, returns every intact entry whose index is certain, including those
+   * after the damage. An intact batch header says how many entries to skip. After a damaged header,
+   * indexes can only be counted back from the end of a closed segment.
    *
    * @param last index of the last entry; empty for an open segment
    */
@@ -115,7 +115,7 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
     return ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Adds the entries of the next batch. Null if another one may follow. */
+  /** Adds the entries of the next batch. Returns null if another batch may follow. */
   private static End batch(Path file, ByteBuffer in, long first, List<RaftEntry> entries) {
     if (!in.hasRemaining()) return End.OF_FILE;
     if (in.remaining() < BATCH_HEAD_BYTES) return isZero(in) ? End.UNUSED : End.CUT;
@@ -146,7 +146,6 @@ record Segment(Path file, List<RaftEntry> entries, End end) {
     return null;
   }
 
-  /** The reason why reading stops at the buffer's position. */
   private static End unreadable(ByteBuffer in) {
     for (int at = in.position() + 8; at < in.limit(); at += 8)
       if (hasSoundHead(in, at)) return End.DAMAGED;

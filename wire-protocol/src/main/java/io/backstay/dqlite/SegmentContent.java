@@ -18,10 +18,7 @@ final class SegmentContent {
     content.writeBytes(format);
   }
 
-  /**
-   * Whether an entry must go into the next segment. An entry that is too long for any segment gets
-   * its own.
-   */
+  /** Whether an entry must go into the next segment. An oversized entry gets its own segment. */
   boolean isFullFor(int dataBytes) {
     return content.size() > Segment.FORMAT_BYTES
         && content.size() + HEADS_BYTES + dataBytes > SIZE_BYTES;

@@ -10,8 +10,8 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * Checks an uncompressed snapshot, as cowsql always writes them. The file has no checksum of its
- * own. But it states its lengths, and SQLite's write-ahead log has checksums
+ * Checks an uncompressed snapshot, the only kind that cowsql writes. The file has no checksum of
+ * its own, but it records the lengths of its parts, and SQLite's write-ahead log has checksums
  * (https://sqlite.org/fileformat.html). The pages of the database file itself have none.
  *
  * <pre>
@@ -47,21 +47,22 @@ final class SnapshotContent {
     try {
       return new SnapshotContent(in).run();
     } catch (EOFException e) {
-      throw new DamagedFileException("its end is missing");
+      throw new DamagedFileException("it is truncated");
     }
   }
 
   private long run() throws IOException {
-    if (number() != FORMAT) throw new DamagedFileException("it is not a snapshot of a database");
+    if (number() != FORMAT) throw new DamagedFileException("it is not a database snapshot");
     for (long left = number(); left != 0; left--) {
-      while (number() >>> 56 != 0) {} // The last word of the name ends with a zero.
+      while (number() >>> 56
+          != 0) {} // The name ends with the first 8-byte word whose last byte is zero.
       long fileBytes = number();
       long walBytes = number();
       if (fileBytes < 0 || walBytes < 0) throw new DamagedFileException("a length is negative");
       if (fileBytes > 0) databaseFile(fileBytes);
       if (walBytes > 0) writeAheadLog(walBytes);
     }
-    if (in.read() >= 0) throw new DamagedFileException("something follows its end");
+    if (in.read() >= 0) throw new DamagedFileException("it has trailing data");
     return pages.getValue();
   }
 
@@ -79,7 +80,7 @@ final class SnapshotContent {
     for (long done = 0; done < sizeBytes; done += PAGE_BYTES_MAX) {
       byte[] part = bytes(Math.min(PAGE_BYTES_MAX, sizeBytes - done)).array();
       if (done == 0 && !Arrays.equals(Arrays.copyOf(part, SQLITE.length), SQLITE))
-        throw new DamagedFileException("a database in it has no SQLite header");
+        throw new DamagedFileException("it contains a database without an SQLite header");
       pages.update(part);
     }
   }
@@ -91,7 +92,7 @@ final class SnapshotContent {
         || pageBytes < PAGE_BYTES_MIN
         || pageBytes > PAGE_BYTES_MAX
         || (sizeBytes - WAL_HEAD_BYTES) % (FRAME_HEAD_BYTES + pageBytes) != 0)
-      throw new DamagedFileException("the header of a write-ahead log in it is damaged");
+      throw new DamagedFileException("it contains a write-ahead log with a damaged header");
     ByteOrder order = (head.getInt(0) & 1) == 0 ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
     long sum = sum(0, head.slice(0, 24).order(order));
     boolean isRight = sum == head.getLong(24);
@@ -102,10 +103,11 @@ final class SnapshotContent {
       sum = sum(sum(sum, frame.slice(0, 8).order(order)), bytes(pageBytes).order(order));
       isRight = sum == frame.getLong(16);
     }
-    if (!isRight) throw new DamagedFileException("a checksum of a write-ahead log in it is wrong");
+    if (!isRight)
+      throw new DamagedFileException("it contains a write-ahead log with a bad checksum");
   }
 
-  /** Continues SQLite's pair of running checksums, which are the two halves of the number. */
+  /** Continues SQLite's pair of running checksums, packed into the two halves of a long. */
   private static long sum(long earlier, ByteBuffer words) {
     int first = (int) (earlier >>> 32);
     int second = (int) earlier;

@@ -6,27 +6,26 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Two clusters instead of one: a cluster was recovered, and nodes with old directories continued
- * without it. That happens if two old nodes find each other. Or a copy comes from an unrelated
- * cluster. Each cluster may have changes that the other one does not have, so a person must choose
- * the right one.
+ * Copies that come from two clusters instead of one. Either two nodes with old directories found
+ * each other and kept running separately from the recovered cluster, or a copy comes from an
+ * unrelated cluster. Each cluster may have changes that the other lacks, so an operator must choose
+ * one.
  *
- * @param index of the first entry that differs; a recovered cluster begins with it
+ * @param index index of the first differing entry, where the recovered cluster starts
  * @param recovered copies that contain this entry
- * @param old copies with another entry at this index, which continued after it
+ * @param old copies that have another entry at this index and further entries after it
  */
 public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> old) {
   /** The last entry that {@link Recovery} writes, and the one before it. */
   private record Mark(RaftEntry entry, Position before) {}
 
-  /** Empty if all copies are of one cluster. */
   static Optional<SplitCluster> of(List<NodeCopy> copies) {
     return afterRecovery(copies).or(() -> unrelated(copies));
   }
 
   /**
-   * Within one cluster, index and term identify an entry. A cluster that was set up again has the
-   * same addresses and may have the same ids, but breaks this rule.
+   * Within one cluster, index and term identify an entry. A cluster recreated from scratch has the
+   * original's addresses and perhaps its ids, but breaks this rule.
    */
   private static Optional<SplitCluster> unrelated(List<NodeCopy> copies) {
     for (NodeCopy copy : copies)
@@ -61,7 +60,7 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
             new SplitCluster(
                 mark.entry.index(),
                 copies.stream().filter(copy -> has(copy, mark)).toList(),
-                copies.stream().filter(copy -> wentOn(copy, mark)).toList()))
+                copies.stream().filter(copy -> hasAdvanced(copy, mark)).toList()))
         .filter(split -> !split.old.isEmpty());
   }
 
@@ -94,8 +93,8 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
     return at(copy, mark.entry.index()).filter(mark.entry::isSameAs).isPresent();
   }
 
-  /** Ignores a log that was already older when the cluster was recovered. */
-  private static boolean wentOn(NodeCopy copy, Mark mark) {
+  /** Ignores a log that was already out of date when the cluster was recovered. */
+  private static boolean hasAdvanced(NodeCopy copy, Mark mark) {
     return at(copy, mark.entry.index()).filter(entry -> !entry.isSameAs(mark.entry)).isPresent()
         && copy.end().isNewerThan(mark.before);
   }

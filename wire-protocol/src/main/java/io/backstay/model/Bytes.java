@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** An immutable byte array, equal by content. A byte string in CBOR, base64 in JSON. */
+/** An immutable byte array, compared by content. Encoded as a CBOR byte string or JSON base64. */
 public final class Bytes {
   private final byte[] content;
 

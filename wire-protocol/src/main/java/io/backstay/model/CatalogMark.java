@@ -5,7 +5,7 @@ import java.util.Objects;
 /**
  * Identifies a state of the catalog (rule J3).
  *
- * @param revision number of changes in that history
+ * @param revision number of changes in {@code history}
  */
 public record CatalogMark(History history, long revision) {
   public CatalogMark {
@@ -13,8 +13,8 @@ public record CatalogMark(History history, long revision) {
   }
 
   /**
-   * Whether this state includes the other one. If neither includes the other one, both have
-   * continued separately after a fork, and neither counts as newer.
+   * Whether this state includes the other one. If neither includes the other, they have diverged
+   * after a fork, and neither counts as newer.
    */
   public boolean continues(CatalogMark other) {
     long common =

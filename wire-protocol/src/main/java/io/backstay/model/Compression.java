@@ -6,8 +6,8 @@ import java.util.Locale;
 import java.util.Objects;
 
 /**
- * Codec and level that compress the records of a wdiff. As text {@code snappy} or {@code zstd:3},
- * like in walb.
+ * Codec and level for compressing the records of a wdiff. Written as {@code snappy} or {@code
+ * zstd:3}, as in walb.
  *
  * @param level 0 for the codec's default
  */
@@ -16,7 +16,7 @@ public record Compression(Type type, int level) {
   public static final Compression DEFAULT = new Compression(Type.SNAPPY, 0);
   private static final int LEVEL_MAX = 9;
 
-  /** The order is that of the numbers in walb's formats. */
+  /** The ordinals are the numbers used in walb's formats. */
   public enum Type {
     NONE,
     /** Despite its name, a zlib stream. */
@@ -36,7 +36,7 @@ public record Compression(Type type, int level) {
     Objects.requireNonNull(type, "type");
     if (level < 0 || level > LEVEL_MAX)
       throw new IllegalArgumentException(
-          "a compression level is 0 to %d, not %d".formatted(LEVEL_MAX, level));
+          "the compression level must be between 0 and %d; got %d".formatted(LEVEL_MAX, level));
   }
 
   /**
@@ -51,7 +51,7 @@ public record Compression(Type type, int level) {
       return new Compression(type, parts.length == 1 ? 0 : Integer.parseInt(parts[1]));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
-          "'%s' is no compression: none, gzip, snappy, lzma, lz4 or zstd, with a level of 0 to %d behind a colon if wanted, as in zstd:3"
+          "'%s' is not a compression type: use none, gzip, snappy, lzma, lz4 or zstd, optionally followed by a colon and a level from 0 to %d, as in zstd:3"
               .formatted(text, LEVEL_MAX),
           e);
     }

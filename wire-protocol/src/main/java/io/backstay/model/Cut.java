@@ -8,18 +8,17 @@ import java.util.Optional;
 
 /**
  * A position in a volume's log at which a diff can end, so that the volume can be restored as of
- * that moment (rule M1). It lies between two packs, in durable log.
+ * that moment (rule M1). A cut lies between two packs, in the durable part of the log.
  *
  * @param session number of the log's session (rule M2)
- * @param lsid the image at this cut contains all log before this position
- * @param gid one more than that of the cut before it in this session
- * @param time moment of the cut, by the wall clock of the storage: nothing was written between the
- *     last write before the cut and this time. Minus {@code clockSet}, it is never earlier than
- *     that of the cut before (rule M4). If several cuts have the same time, it is valid for the
- *     newest one
+ * @param lsid the image at this cut includes all writes before this log position
+ * @param gid one more than the previous cut's gid in this session
+ * @param time time of the cut, by the storage server's wall clock; at that time, the volume still
+ *     had exactly the cut's content. With {@code clockSet} subtracted, cut times never decrease
+ *     (rule M4). If several cuts have the same time, looking up that time selects the newest cut
  * @param firstWrite time of the first write after the previous cut; empty if there was none, or if
  *     it is not known
- * @param explicit whether it is a snapshot that somebody asked for, which a merge never removes
+ * @param explicit whether a user requested the cut as a snapshot; a merge never removes such a cut
  * @param operation the operation that requested it, if any (rule K3)
  * @param volumeBytes size of the volume (rule L9); missing in the first cut of a session
  * @param clockSet total correction of the wall clock since the first cut of the volume, positive or
@@ -38,18 +37,8 @@ public record Cut(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> volumeBytes,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Duration> clockSet,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> random) {
-  public Cut(
-      int session,
-      long lsid,
-      long gid,
-      Instant time,
-      Optional<Instant> firstWrite,
-      boolean explicit,
-      Optional<String> label) {
-    this(session, lsid, gid, time, firstWrite, explicit, label, Optional.empty());
-  }
 
-  /** A cut without a known size of the volume. */
+  /** A cut for which the volume size is unknown. */
   public Cut(
       int session,
       long lsid,
@@ -75,7 +64,7 @@ public record Cut(
 
   public static final int LABEL_CHARACTERS_MAX = 200;
 
-  /** Smaller corrections of the wall clock are ignored. */
+  /** Wall-clock corrections smaller than this are ignored. */
   public static final Duration CLOCK_SET_MIN = Duration.ofSeconds(2);
 
   public Cut {
@@ -84,18 +73,18 @@ public record Cut(
     Objects.requireNonNull(label, "label");
     if (session < 1 || lsid < 0 || gid < 0)
       throw new IllegalArgumentException(
-          "a cut of session %d at lsid %d with gid %d".formatted(session, lsid, gid));
+          "invalid cut: session %d, lsid %d, gid %d".formatted(session, lsid, gid));
     if (label.isPresent()
         && (!explicit || label.get().isBlank() || label.get().length() > LABEL_CHARACTERS_MAX))
       throw new IllegalArgumentException(
-          "the label '%s' of a cut: only a snapshot has one, of 1 to %d characters"
+          "invalid cut label '%s': only a snapshot can have a label, and it must have 1 to %d characters"
               .formatted(label.get(), LABEL_CHARACTERS_MAX));
   }
 
   /**
-   * A number that distinguishes this cut from another one with the same gid. This happens if the
-   * storage's disk was replaced by an older copy, because it then assigns the same gids again (rule
-   * P3). Half of it comes from position and time, the other half is random.
+   * A number that distinguishes this cut from another with the same gid. A storage server reissues
+   * gids if its disk was replaced by an older copy (rule P3). Half of the number is derived from
+   * the position and time; the other half is random.
    */
   public long mark() {
     return random
@@ -103,7 +92,7 @@ public record Cut(
         .orElseGet(this::placeAndTime);
   }
 
-  /** Whether this is the {@link #mark} of this cut. */
+  /** Whether the given value is this cut's {@link #mark}. */
   public boolean hasMark(long mark) {
     return mark == mark();
   }
@@ -118,14 +107,12 @@ public record Cut(
     return half ^ (half >>> 32);
   }
 
-  /**
-   * The time of the cut by a clock that was never corrected. It never decreases from cut to cut.
-   */
+  /** The cut's time with all clock corrections removed. It never decreases from cut to cut. */
   public Instant steady() {
     return steady(time);
   }
 
-  /** Converts a time of this cut's wall clock to that of a clock that was never corrected. */
+  /** Adjusts a wall-clock time by removing the clock corrections recorded in this cut. */
   public Instant steady(Instant shown) {
     return shown.minus(clockSet.orElse(Duration.ZERO));
   }

@@ -8,19 +8,20 @@ import java.time.ZoneId;
 import java.util.Objects;
 
 /**
- * The part of each day in which runs may begin (rule S2).
+ * The part of each day in which runs may start (rule S2).
  *
- * @param to exclusive; on the next day if it is before {@code from}
+ * @param to exclusive; refers to the next day if earlier than {@code from}
  */
 public record DailyWindow(LocalTime from, LocalTime to, ZoneId zone) {
   public DailyWindow {
     Objects.requireNonNull(zone, "zone");
     if (from.equals(to))
       throw new IllegalArgumentException(
-          "a window from %s to %s has no length: leave it out for all day".formatted(from, to));
+          "a window from %s to %s is empty: omit the window to allow the whole day"
+              .formatted(from, to));
   }
 
-  /** The length on a day without a clock change. */
+  /** The window's length on a day without a clock change. */
   public Duration length() {
     Duration length = Duration.between(from, to);
     return length.isNegative() ? length.plusDays(1) : length;
@@ -32,7 +33,10 @@ public record DailyWindow(LocalTime from, LocalTime to, ZoneId zone) {
         : !time.isBefore(from) || time.isBefore(to);
   }
 
-  /** The moment at which the window has been open for this duration in total since that time. */
+  /**
+   * The time at which the window's total open time, counted from {@code since}, reaches {@code
+   * open}.
+   */
   public Instant openFor(Duration open, Instant since) {
     Duration left = open;
     for (LocalDate day = since.atZone(zone).toLocalDate().minusDays(1); ; day = day.plusDays(1)) {

@@ -8,9 +8,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Table of the operations that may run at the same time on one volume (rule K2). It is symmetric.
- * Operations that only take a hold (restore, verify) do not reserve the volume, so they work
- * without the catalog. Instead, the archive checks its holds before it deletes anything (rule X10).
+ * A symmetric table of the operations that may run concurrently on one volume (rule K2). Operations
+ * that only take a hold (restore, verify) do not reserve the volume, so they work without the
+ * catalog. Instead, the archive checks its holds before it deletes anything (rule X10).
  */
 public final class Exclusion {
   private static final Set<OperationKind> WITHOUT_RESERVATION =
@@ -35,18 +35,19 @@ public final class Exclusion {
       BESIDE.put(kind, EnumSet.noneOf(OperationKind.class));
     allow(RESTORE, FULL_BACKUP, HASH_BACKUP, DELETE_POINT, RESIZE, SET_VOLUME, RESTORE, VERIFY);
     allow(VERIFY, FULL_BACKUP, HASH_BACKUP, DELETE_POINT, RESIZE, SET_VOLUME, VERIFY);
-    // Holds protect the points that a restore or verification needs. New diffs may arrive during
-    // all of these.
+    // A restore or verification protects its points with a hold. New diffs may arrive during any of
+    // these operations.
     allow(APPLY, RESTORE, VERIFY);
     allow(MERGE, RESTORE, VERIFY);
-    // Like an apply and a merge, it combines diffs and removes the oldest ones.
+    // Retention combines diffs and removes the oldest ones, like merge and apply.
     allow(RETAIN, RESTORE, VERIFY, SET_VOLUME);
-    // It replaces files by equal ones, so no other operation may change them meanwhile.
+    // Healing replaces files with equivalent ones, so other operations must not change those files
+    // meanwhile.
     allow(HEAL, RESTORE, VERIFY, FULL_BACKUP, HASH_BACKUP, RESIZE, SET_VOLUME);
-    // It reads held points, like a restore. The other archive protects its own data.
+    // Replication reads held points, like a restore. The other archive protects its own data.
     for (OperationKind kind : OperationKind.values())
       if (kind != CLEAR_VOLUME && kind != ADD_VOLUME) allow(REPLICATE, kind);
-    // These change nothing that another operation could change.
+    // These kinds of operation never change the same data as another operation.
     for (OperationKind kind : OperationKind.values()) {
       allow(SNAPSHOT, kind);
       allow(FOR_EACH_VOLUME, kind);
@@ -71,8 +72,8 @@ public final class Exclusion {
   }
 
   /**
-   * Whether an operation of this kind reserves the volume at the catalog. Others take only a hold
-   * at the archive, or nothing at all.
+   * Whether an operation of this kind reserves the volume at the catalog. Other kinds take only a
+   * hold at the archive, or nothing at all.
    */
   public static boolean reserves(OperationKind kind) {
     return !WITHOUT_RESERVATION.contains(kind);

@@ -3,11 +3,11 @@ package io.backstay.model;
 import java.time.Instant;
 
 /**
- * A command that somebody gave, and that changes something in the group (rule N7).
+ * A state-changing command that a user ran in the group (rule N7).
  *
- * @param user who typed it, also with sudo
- * @param host where it was typed; the name of the operator if no server is there
- * @param exit exit code; 130 if the command ended before its work did
+ * @param user the invoking user, even under sudo
+ * @param host where it was run; the operator's name if that host has no server
+ * @param exit exit code; 130 if the command exited before its work finished
  */
 public record GivenCommand(Instant at, String user, String host, String command, int exit) {
   private static final int CHARACTERS_MAX = 300;
@@ -21,7 +21,7 @@ public record GivenCommand(Instant at, String user, String host, String command,
     return text.length() <= CHARACTERS_MAX ? text : text.substring(0, CHARACTERS_MAX) + " ...";
   }
 
-  /** The same command, given on this host. */
+  /** A copy of this command with a different host. */
   public GivenCommand on(String otherHost) {
     return new GivenCommand(at, user, otherHost, command, exit);
   }

@@ -1,10 +1,10 @@
 package io.backstay.model;
 
 /**
- * Archive: find stored data that do not match their checksums, and replace them with those of
+ * Archive: find stored data that does not match its checksums, and replace it with data from
  * another archive (rule P19).
  *
- * @param from server name of the other archive
+ * @param from the other archive's server name
  */
 public record Heal(String from) implements Work.Checking {
   public Heal {

@@ -8,17 +8,17 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 
 /**
- * One history of a group (rule J1). Revisions, epochs, versions and gids can only be compared
- * within one history. If a group begins again from a copy, as in a rehearsal of a recovery, it gets
- * a new history, because the original may continue, too. Only the catalog begins a new history.
+ * One history of a group (rule J1). Revisions, epochs, versions and gids are comparable only within
+ * one history. A group that is restarted from a copy, as in a recovery rehearsal, gets a new
+ * history, because the original may keep running. Only the catalog starts a new history.
  *
  * @param id random, 8 hexadecimal digits
- * @param forks its ancestors: its parent first, then the parent of that one, and so on
+ * @param forks this history's ancestors, parent first
  */
 public record History(String id, List<Fork> forks) {
   private static final Pattern ID = Pattern.compile("[0-9a-f]{8}");
 
-  /** Maximum number of ancestors. Copies of older ones are put aside, and never overwritten. */
+  /** Maximum number of ancestors. Copies from older histories are quarantined, not overwritten. */
   private static final int FORKS_MAX = 64;
 
   /**
@@ -30,7 +30,7 @@ public record History(String id, List<Fork> forks) {
 
   public History {
     if (id == null || !ID.matcher(id).matches())
-      throw new IllegalArgumentException("'%s' is no id of a history".formatted(id));
+      throw new IllegalArgumentException("'%s' is not a history id".formatted(id));
     forks = forks == null ? List.of() : List.copyOf(forks);
   }
 
@@ -39,7 +39,7 @@ public record History(String id, List<Fork> forks) {
     return new History(randomId(random), List.of());
   }
 
-  /** The history of a group that begins again with a copy of this revision. */
+  /** The history of a group that is restarted from a copy at this revision. */
   public History fork(long revision, RandomGenerator random) {
     List<Fork> all = new ArrayList<>(List.of(new Fork(id, revision)));
     all.addAll(forks);
@@ -50,12 +50,12 @@ public record History(String id, List<Fork> forks) {
     return HexFormat.of().toHexDigits(random.nextInt());
   }
 
-  /** Whether it is that history, or a descendant of it. */
+  /** Whether this history is the given one or descends from it. */
   public boolean comesFrom(String history) {
     return id.equals(history) || leaves(history).isPresent();
   }
 
-  /** The last common revision with that history, if this one descends from it. */
+  /** The last revision shared with the given history, if this history descends from it. */
   Optional<Long> leaves(String history) {
     return forks.stream()
         .filter(fork -> fork.parent().equals(history))

@@ -5,15 +5,15 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * Prevents that a point is deleted, merged or replaced while an operation needs it (rule X10).
+ * Prevents a point from being deleted, merged or replaced while an operation needs it (rule X10).
  *
- * @param operation id of the operation that owns it; also the id of the hold
+ * @param operation id of the owning operation; also used as the id of the hold
  */
 public record Hold(String operation, long gid, Instant expiry) {
   private static final String LOCK = "lock/";
   private static final String REPLICA = "replica/";
 
-  /** The hold of a retention lock: nobody can release it (rule T1). */
+  /** Creates the hold for a retention lock. Such a hold cannot be released (rule T1). */
   public static Hold lock(long gid, Instant expiry) {
     return new Hold(LOCK + gid, gid, expiry);
   }
@@ -23,12 +23,12 @@ public record Hold(String operation, long gid, Instant expiry) {
     return operation.equals(LOCK + gid);
   }
 
-  /** Whether a hold with this id can be a lock. */
+  /** Whether the id has the form used for retention locks. */
   public static boolean isForLock(String id) {
     return id.startsWith(LOCK);
   }
 
-  /** Id of the hold on the point from which the next replication to that archive continues. */
+  /** Id of the hold on the point from which the next replication to this archive starts. */
   public static String forReplicaAt(String archive) {
     return REPLICA + archive;
   }
@@ -39,7 +39,7 @@ public record Hold(String operation, long gid, Instant expiry) {
   }
 
   /**
-   * @param id as {@link #forReplicaAt} gives it
+   * @param id as returned by {@link #forReplicaAt}
    */
   public static boolean isForReplica(String id) {
     return id.startsWith(REPLICA);

@@ -4,23 +4,19 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Settings of a logged volume's write log: path, size and behaviour when it is full.
+ * Settings of a logged volume's write log: its path, its size, and what happens when it is full.
  *
- * @param path absolute path of the log device on the storage's node
+ * @param path absolute path of the log device on the storage host
  * @param sizeBytes size of the log device, or of the log file that is created
  * @param tailBytes memory for the newest writes (rule L2)
- * @param onFull behaviour when the log is full because no archive takes it (rule L6)
- * @param cutSeconds time between cuts while there are writes (rule M1), which is about the maximum
- *     delay of the archive
+ * @param onFull behaviour when the log is full because no archive is accepting data (rule L6)
+ * @param cutSeconds time between cuts while there are writes (rule M1), which is roughly the
+ *     archive's maximum lag
  */
 public record LogPlan(
     String path, long sizeBytes, long tailBytes, OnLogFull onFull, int cutSeconds) {
   public static final int CUT_SECONDS = 5;
   public static final int CUT_SECONDS_MAX = 86_400;
-
-  public LogPlan(String path, long sizeBytes, long tailBytes) {
-    this(path, sizeBytes, tailBytes, OnLogFull.OVERFLOW);
-  }
 
   public LogPlan(String path, long sizeBytes, long tailBytes, OnLogFull onFull) {
     this(path, sizeBytes, tailBytes, onFull, CUT_SECONDS);
@@ -30,17 +26,18 @@ public record LogPlan(
     Objects.requireNonNull(path, "path");
     onFull = onFull == null ? OnLogFull.OVERFLOW : onFull;
     if (!path.startsWith("/"))
-      throw new IllegalArgumentException("path of a log is not absolute: " + path);
+      throw new IllegalArgumentException("log path is not absolute: " + path);
     if (sizeBytes <= 0 || tailBytes <= 0) {
       throw new IllegalArgumentException(
-          "a log of %d bytes with a tail of %d at %s".formatted(sizeBytes, tailBytes, path));
+          "invalid log size %d or tail size %d for %s".formatted(sizeBytes, tailBytes, path));
     }
     if (cutSeconds < 1 || cutSeconds > CUT_SECONDS_MAX)
       throw new IllegalArgumentException(
-          "a cut is made every 1 to %d s, not %d".formatted(CUT_SECONDS_MAX, cutSeconds));
+          "the cut interval must be between 1 and %d seconds; got %d"
+              .formatted(CUT_SECONDS_MAX, cutSeconds));
   }
 
-  /** The same log with other settings. */
+  /** A copy of this plan with different settings. */
   public LogPlan with(OnLogFull newOnFull, int newCutSeconds) {
     return new LogPlan(path, sizeBytes, tailBytes, newOnFull, newCutSeconds);
   }

@@ -9,14 +9,14 @@ import java.util.zip.CRC32C;
 
 /**
  * Rules for names of volumes, servers and groups. Names are also used in file names, workflow ids
- * and metric labels, so few characters are allowed.
+ * and metric labels, so only a small set of characters is allowed.
  */
 public final class Names {
   public static final int CHARACTERS_MAX = 63;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
 
-  /** The name of a copy that an archive has put aside, such as "vol0~3f2a9c01" (rule J4). */
-  private static final Pattern PUT_ASIDE = Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
+  /** The name of a copy that an archive has quarantined, such as "vol0~3f2a9c01" (rule J4). */
+  private static final Pattern SET_ASIDE = Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
 
   private static final String ASIDE = "~";
 
@@ -25,40 +25,40 @@ public final class Names {
   private Names() {}
 
   /**
-   * Checks the name of a volume, server, node or group: 1 to 63 letters, digits, {@code _} and
+   * Checks the name of a volume, server, host or group: 1 to 63 letters, digits, {@code _} and
    * {@code -}, beginning with a letter or digit.
    *
    * @param what description for the message, such as "volume"
-   * @throws IllegalArgumentException with a message that explains the valid names
+   * @throws IllegalArgumentException with a message that explains which names are valid
    */
   public static String require(String what, String name) {
-    return name != null && PUT_ASIDE.matcher(name).matches() ? name : requireNew(what, name);
+    return name != null && SET_ASIDE.matcher(name).matches() ? name : requireNew(what, name);
   }
 
-  /** Like {@link #require}, for a new name. */
+  /** Like {@link #require}, but does not accept the name of a quarantined copy. */
   public static String requireNew(String what, String name) {
     if (name == null || !NAME.matcher(name).matches()) {
       throw new IllegalArgumentException(
-          "'%s' is not a %s name: 1 to 63 letters, digits, '_' or '-' are allowed, the first a letter or digit"
+          "'%s' is not a valid %s name: use 1 to 63 letters, digits, '_' or '-', starting with a letter or digit"
               .formatted(name, what));
     }
     return name;
   }
 
-  /** The volume from which a copy was put aside. For every other volume, the name itself. */
+  /** The original volume name of a quarantined copy. Any other name is returned unchanged. */
   public static String volumeOf(String name) {
     int end = name.indexOf(ASIDE);
     return end < 0 ? name : name.substring(0, end);
   }
 
-  public static boolean isPutAside(String name) {
+  public static boolean isSetAside(String name) {
     return name.contains(ASIDE);
   }
 
   /**
    * Matches the names of the selected volumes.
    *
-   * @param wanted names, separated by commas; {@code *} stands for any characters
+   * @param wanted names, separated by commas; {@code *} matches any characters
    */
   public static Pattern matching(String wanted) {
     return Pattern.compile(
@@ -68,10 +68,7 @@ public final class Names {
             .collect(Collectors.joining("|")));
   }
 
-  /**
-   * Selected names without {@code *} that are not among these volumes, perhaps because of a typing
-   * error.
-   */
+  /** The literal names (no {@code *}) in the selection that match no volume, such as typos. */
   public static List<String> missing(String wanted, Collection<String> volumes) {
     return Pattern.compile(",")
         .splitAsStream(wanted)
@@ -82,10 +79,10 @@ public final class Names {
   }
 
   /**
-   * Shortens a name that is too long to its beginning and a checksum. The same name always gives
-   * the same result, and another name gives another one.
+   * Shortens an overlong name to a prefix plus a checksum. The same name always gives the same
+   * result, and different names give different results.
    *
-   * @param charactersMax above 9
+   * @param charactersMax must be greater than 9
    */
   public static String shortened(String name, int charactersMax) {
     if (name.length() <= charactersMax) return name;

@@ -5,9 +5,9 @@ import java.util.Locale;
 
 /** Setting: what happens when the log of a protected volume is full (rule L6). */
 public enum OnLogFull {
-  /** The oldest log is discarded, so the volume needs a new backup. Clients never wait. */
+  /** The oldest log data is discarded, so the volume needs a new backup. Clients never wait. */
   OVERFLOW,
-  /** Writes wait until an archive has the oldest log. */
+  /** Writes wait until the oldest log data has reached an archive. */
   BLOCK;
 
   @JsonValue

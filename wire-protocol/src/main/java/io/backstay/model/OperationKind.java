@@ -3,10 +3,7 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/**
- * The kinds of operations on a volume, such as a full backup. They are the rows and columns of
- * {@link Exclusion}.
- */
+/** Kinds of volume operations, such as a full backup: the rows and columns of {@link Exclusion}. */
 public enum OperationKind {
   ADD_VOLUME,
   CLEAR_VOLUME,
@@ -27,21 +24,21 @@ public enum OperationKind {
   APPLY,
   MERGE,
   REPLICATE,
-  /** It reserves the volume only while it changes the record, as {@link #SET_VOLUME}. */
+  /** Reserves the volume only while changing its record, like {@link #SET_VOLUME}. */
   SYNCHRONIZE,
   SET_RETENTION,
   RETAIN,
   HEAL,
-  /** Starts the same run for many volumes. This table applies to each of these runs. */
+  /** Starts the same run for many volumes. The exclusion table applies to each of those runs. */
   FOR_EACH_VOLUME,
-  /** Its steps reserve the volume as {@link #SET_VOLUME}. */
+  /** Each step reserves the volume, like {@link #SET_VOLUME}. */
   DRAIN,
   /** Starts ordinary runs, which reserve the volume themselves. */
   RECOVER;
 
   /**
-   * Whether the operation always destroys data, so that it needs a grant (rule K5) and a check with
-   * the catalog (rule K11).
+   * Whether the operation always destroys data, and therefore needs a grant (rule K5) and a check
+   * with the catalog (rule K11).
    */
   public boolean destroys() {
     return switch (this) {
@@ -50,14 +47,14 @@ public enum OperationKind {
     };
   }
 
-  /** Whether a repetition is harmless: at most, it creates one more point. */
+  /** Whether repeating the operation is harmless: at worst, it creates an extra point. */
   public boolean isRepeatable() {
     return this == SNAPSHOT || this == VERIFY || this == REPLICATE || this == RETAIN;
   }
 
   /**
-   * Whether the operation is refused for a volume without a record. A clear is not: if a server was
-   * away, it continues after the record was deleted.
+   * Whether the operation is refused for a volume without a record. Clearing is exempt, because a
+   * server that was unreachable must finish clearing after the record has been deleted.
    */
   public boolean needsRecord() {
     return this != ADD_VOLUME && this != CLEAR_VOLUME;

@@ -7,21 +7,21 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Progress and result of an operation, as its server reports them (rule K4). After a restart, the
- * ledger entry gives the same answer.
+ * Progress and result of an operation, as reported by its server (rule K4). After a restart, the
+ * same report is built from the ledger entry.
  *
  * @param operation original run id + "/" + step
  * @param server server name
  * @param step current step in words, such as "sending" or "writing"
- * @param bytesDone bytes that are durable at the receiver, of {@code bytesTotal}
- * @param bytesSent payload bytes that were sent or written, including repetitions
- * @param bytesResent the repetitions among them
+ * @param bytesDone bytes that are durable at the receiver, out of {@code bytesTotal}
+ * @param bytesSent payload bytes that were sent or written, including repeats
+ * @param bytesResent how many of the sent bytes were repeats
  * @param lastProgress time when {@code bytesDone} last increased
- * @param waiting reason for waiting, such as "a0 since 02:13:07Z: connection refused"
+ * @param waiting present while the operation makes no progress
  * @param result present if DONE
  * @param refusal present if REFUSED
- * @param asker the run that started it last
- * @param obstacle present while its retries cannot succeed without a person
+ * @param asker the run that most recently started the operation
+ * @param obstacle present while retries cannot succeed without manual intervention
  */
 public record OperationReport(
     String operation,
@@ -36,62 +36,24 @@ public record OperationReport(
     long bytesResent,
     Instant started,
     Instant lastProgress,
-    Optional<String> waiting,
+    Optional<Waiting> waiting,
     Optional<WorkResult> result,
     Optional<Refusal> refusal,
     RequestingRun asker,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Obstacle> obstacle) {
 
   /**
-   * @param server that refuses: the receiving archive, or else the operation's own server
-   * @param refusal of the last attempt
+   * @param server the server that refused: the receiving archive, or else the operation's own
+   *     server
+   * @param refusal the last attempt's refusal
    */
   public record Obstacle(String server, Refusal refusal) {}
-
-  /** Without an obstacle. */
-  public OperationReport(
-      String operation,
-      OperationKind kind,
-      String volume,
-      String server,
-      State state,
-      String step,
-      long bytesDone,
-      long bytesTotal,
-      long bytesSent,
-      long bytesResent,
-      Instant started,
-      Instant lastProgress,
-      Optional<String> waiting,
-      Optional<WorkResult> result,
-      Optional<Refusal> refusal,
-      RequestingRun asker) {
-    this(
-        operation,
-        kind,
-        volume,
-        server,
-        state,
-        step,
-        bytesDone,
-        bytesTotal,
-        bytesSent,
-        bytesResent,
-        started,
-        lastProgress,
-        waiting,
-        result,
-        refusal,
-        asker,
-        Optional.empty());
-  }
 
   /** The state of a ledger entry. Only RUNNING is transient. */
   public enum State {
     RUNNING,
     /**
-     * Nobody watched it for 30 minutes. Its progress is kept, and the same id continues it (rule
-     * K3).
+     * Stopped after 30 minutes unwatched. A start command with the same id resumes it (rule K3).
      */
     PARKED,
     DONE,
@@ -129,7 +91,7 @@ public record OperationReport(
   public boolean proves() {
     return switch (result.orElse(null)) {
       case WorkResult.Verified _, WorkResult.Drilled _ -> true;
-      case WorkResult.SourceVerified its -> its.proven();
+      case WorkResult.SourceVerified verified -> verified.proven();
       case null, default -> false;
     };
   }

@@ -9,11 +9,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The operators of a group. Each list is signed by an operator of the list before it, and servers
- * check that (rule N4).
+ * The operators of a group. Servers verify that each list is signed by an operator from the
+ * previous list (rule N4).
  *
- * @param version higher than that of the list before
- * @param operators by name: SHA-256 of the public keys for TLS and for signatures, in hex
+ * @param version higher than the previous list's
+ * @param operators maps each name to the SHA-256 hashes, in hex, of the operator's TLS and signing
+ *     public keys
  * @param removed keys that are never accepted again
  */
 public record OperatorList(
@@ -28,7 +29,7 @@ public record OperatorList(
     removed = Collections.unmodifiableSortedSet(new TreeSet<>(removed));
   }
 
-  /** The next list, with this operator. Former keys of the same name are removed. */
+  /** The next list, with this operator added. Any previous keys under the same name are removed. */
   public OperatorList with(String name, List<String> keys) {
     SortedMap<String, List<String>> next = new TreeMap<>(without(name).operators());
     next.put(name, List.copyOf(keys));

@@ -6,11 +6,13 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Paths that servers may use for one volume (rule U2), signed by an operator. It does not expire,
- * so that a recovery can use the paths again. It does not allow to destroy data: see {@link Grant}.
+ * An operator's signed permission for servers to use certain paths for one volume (rule U2). The
+ * permission never expires, so that a recovery can use the paths again. It does not allow
+ * destroying data: see {@link Grant}.
  *
  * @param paths each as NODE:/absolute/path
- * @param movedFrom the lost host that had these paths, if a takeover permitted them (rule N8)
+ * @param movedFrom the lost host that owned these paths, if the permission comes from a takeover
+ *     (rule N8)
  */
 public record PathPermission(
     String group,
@@ -31,7 +33,7 @@ public record PathPermission(
     return volume.equals(ofVolume) && paths.contains(place(node, path));
   }
 
-  /** NODE:/absolute/path. */
+  /** Formats a path as NODE:/absolute/path. */
   public static String place(String node, String path) {
     return node + ":" + path;
   }

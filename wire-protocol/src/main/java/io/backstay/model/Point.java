@@ -2,27 +2,29 @@ package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A restorable point of a volume at an archive.
+ * A restorable point of a volume on an archive.
  *
- * @param time moment whose state the point has, in UTC; for a plain volume the beginning of the
+ * @param time the moment that the point captures, in UTC; for a plain volume, the start of the
  *     backup
  * @param clean whether the image has exactly generation {@code gid}
  * @param sizeBytes size of the image, which is the size of a restore (rule L9)
- * @param storedBytes disk space of its image at the archive
+ * @param storedBytes disk space used by the image on the archive
  * @param proof evidence that nobody wrote to the source while it was read (rule L10)
- * @param explicit whether somebody asked for it, so that a merge never removes it
- * @param quietUntil nothing was written between {@code time} and this time (rule M4); empty without
- *     evidence
+ * @param explicit whether a user requested the point; a merge never removes such a point
+ * @param quietUntil end of the period without writes that began at {@code time} (rule M4); empty if
+ *     unknown
  * @param doubt range of possible times, if the clock was corrected around {@code time} (rule M4)
- * @param lockedUntil nothing can remove the point before this time (rule T1); present in lists of
- *     points
+ * @param lockedUntil nothing can remove the point before this time (rule T1); set only in point
+ *     listings
  */
+@RecordBuilder
 public record Point(
     long gid,
     Instant time,
@@ -43,33 +45,7 @@ public record Point(
     }
   }
 
-  /** The point as its archive stores it, without a lock. */
-  public Point(
-      long gid,
-      Instant time,
-      Optional<String> label,
-      boolean clean,
-      long sizeBytes,
-      long storedBytes,
-      Proof proof,
-      boolean explicit,
-      Optional<Instant> quietUntil,
-      Optional<Doubt> doubt) {
-    this(
-        gid,
-        time,
-        label,
-        clean,
-        sizeBytes,
-        storedBytes,
-        proof,
-        explicit,
-        quietUntil,
-        doubt,
-        Optional.empty());
-  }
-
-  /** A point with a certain time. */
+  /** A point whose time is not in doubt. */
   public Point(
       long gid,
       Instant time,
@@ -90,10 +66,11 @@ public record Point(
         proof,
         explicit,
         quietUntil,
+        Optional.empty(),
         Optional.empty());
   }
 
-  /** An image without evidence of later writes. */
+  /** A point for an image, with no information about later writes. */
   public Point(
       long gid,
       Instant time,
@@ -107,15 +84,15 @@ public record Point(
 
   /** Evidence that nobody wrote to the source while it was read (rule L10). */
   public enum Proof {
-    /** It was read from a frozen copy, or the log has made it exact. */
+    /** The source was read from a frozen copy, or the image was corrected from the log. */
     FROZEN,
     /** The change stamps show that nothing was written meanwhile. */
     UNCHANGED,
     /** There is no evidence: shown as "unproven". */
     UNPROVEN,
-    /** Frozen while the guest's file systems were frozen, too (rule V7). */
+    /** Read from a frozen copy, taken while the guest's file systems were frozen (rule V7). */
     CONSISTENT,
-    /** Frozen while a machine ran: its file systems are as after a power failure. */
+    /** Frozen while the VM was running: its file systems look as they would after a power loss. */
     CRASH_CONSISTENT;
 
     @JsonValue
@@ -130,57 +107,35 @@ public record Point(
     if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
   }
 
-  /** The same point, with the end of its lock. */
+  /** A copy of this point with the given lock expiry. */
   public Point lockedUntil(Instant end) {
-    return new Point(
-        gid,
-        time,
-        label,
-        clean,
-        sizeBytes,
-        storedBytes,
-        proof,
-        explicit,
-        quietUntil,
-        doubt,
-        Optional.of(end));
+    return PointBuilder.builder(this).lockedUntil(Optional.of(end)).build();
   }
 
-  /** The same point, with other evidence about its time. */
+  /** A copy of this point with different evidence about its time. */
   public Point with(Optional<Instant> newQuietUntil, Optional<Doubt> newDoubt) {
-    return new Point(
-        gid,
-        time,
-        label,
-        clean,
-        sizeBytes,
-        storedBytes,
-        proof,
-        explicit,
-        newQuietUntil,
-        newDoubt,
-        lockedUntil);
+    return PointBuilder.builder(this).quietUntil(newQuietUntil).doubt(newDoubt).build();
   }
 
-  /** Before this time, the volume was different. */
+  /** The earliest time at which the volume may have had this state. */
   public Instant earliest() {
     return doubt.map(Doubt::earliest).orElse(time);
   }
 
-  /** At this time at the latest, the volume had this state. */
+  /** The time by which the volume had certainly reached this state. */
   public Instant latest() {
     return doubt.map(Doubt::latest).orElse(time);
   }
 
   /**
-   * Whether the volume had exactly these bytes at that time (rule M4). Always false for a point in
-   * doubt, because it is not known how long the clock was wrong.
+   * Whether the volume had exactly these bytes at the given time (rule M4). Always false if the
+   * point's time is in doubt, because it is not known how long the clock was wrong.
    */
   public boolean isSurelyAt(Instant then) {
     return doubt.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());
   }
 
-  /** Nothing was written after this point until at least this time. */
+  /** The time until which the volume is known to have stayed in this state. */
   public Instant unchangedUntil() {
     return quietUntil.orElse(time);
   }

@@ -2,34 +2,37 @@ package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.seam.SourceIdentity;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The settings of one volume (rule M3). The catalog signs them, and each server keeps the newest
- * version that it has seen.
+ * The settings of one volume (rule M3). The catalog signs the record, and each server keeps the
+ * newest version that it has seen.
  *
- * @param version increases by one with each change. It never decreases for a name, even if the
- *     volume is cleared and added again. A new volume is sent to the catalog with version 1, and
- *     the catalog assigns the real version
+ * @param version increases by one with each change. For a given volume name it never decreases,
+ *     even if the volume is cleared and added again. A new volume is sent to the catalog with
+ *     version 1, and the catalog assigns the real version
  * @param sizeBytes a multiple of 512
- * @param device absolute path of the source on the storage's node; for a logged volume, of its data
- *     device
- * @param storage server name of the target storage
- * @param archives server names, in order; they get the volume's log
+ * @param device absolute path of the source (for a logged volume, the data device) on the storage
+ *     host
+ * @param storage name of the target storage server
+ * @param archives the archives that receive the volume's log, by name, in order
  * @param primary one of {@code archives}; it assigns the gids of a plain volume (rule L10)
  * @param log present for a logged volume
  * @param shipping settings for sending the log; present for a logged volume
- * @param source identity of {@code device}, to detect another disk at the same path
- * @param replicas other archives, which get their points from an archive (rule R1)
- * @param standbys other storages, to which clients write the same data (rule R8)
- * @param born version of the volume's first record. If a volume is cleared and another one gets its
- *     name, it differs (rule R0). Empty until the catalog has signed it
- * @param history id of the group's history in which the catalog signed it (rule J2). It tells a
- *     server what its data belong to, even if the server has lost its copy of the catalog
+ * @param source identity of {@code device}, to detect a different disk at the same path
+ * @param replicas additional archives that receive their points from another archive (rule R1)
+ * @param standbys other storage servers, to which clients write the same data (rule R8)
+ * @param born version of the volume's first record. It distinguishes a cleared volume from a later
+ *     one with the same name (rule R0). Empty until the catalog has signed the record
+ * @param history id of the group's history in which the catalog signed the record (rule J2). It
+ *     tells a server which history its data belongs to, even if the server has lost its copy of the
+ *     catalog
  */
+@RecordBuilder
 public record ProtectionRecord(
     long version,
     String volume,
@@ -46,89 +49,6 @@ public record ProtectionRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Standby> standbys,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> born,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history) {
-  /** Without replicas and standbys. */
-  public ProtectionRecord(
-      long version,
-      String volume,
-      VolumeKind kind,
-      long sizeBytes,
-      String device,
-      String storage,
-      List<String> archives,
-      String primary,
-      Optional<LogPlan> log,
-      Optional<Shipping> shipping,
-      SourceIdentity source) {
-    this(
-        version,
-        volume,
-        kind,
-        sizeBytes,
-        device,
-        storage,
-        archives,
-        primary,
-        log,
-        shipping,
-        source,
-        List.of(),
-        List.of(),
-        Optional.empty(),
-        Optional.empty());
-  }
-
-  /** For a source that was not examined yet. */
-  public ProtectionRecord(
-      long version,
-      String volume,
-      VolumeKind kind,
-      long sizeBytes,
-      String device,
-      String storage,
-      List<String> archives,
-      String primary,
-      Optional<LogPlan> log,
-      Optional<Shipping> shipping) {
-    this(version, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, null);
-  }
-
-  /** For a volume whose log is not sent. */
-  public ProtectionRecord(
-      long version,
-      String volume,
-      VolumeKind kind,
-      long sizeBytes,
-      String device,
-      String storage,
-      List<String> archives,
-      String primary,
-      Optional<LogPlan> log) {
-    this(
-        version,
-        volume,
-        kind,
-        sizeBytes,
-        device,
-        storage,
-        archives,
-        primary,
-        log,
-        Optional.empty());
-  }
-
-  /** For a volume without a log. */
-  public ProtectionRecord(
-      long version,
-      String volume,
-      VolumeKind kind,
-      long sizeBytes,
-      String device,
-      String storage,
-      List<String> archives,
-      String primary) {
-    this(version, volume, kind, sizeBytes, device, storage, archives, primary, Optional.empty());
-  }
-
   public ProtectionRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(Shipping.NONE);
@@ -152,104 +72,99 @@ public record ProtectionRecord(
     }
     if (shipping.isPresent() && log.isEmpty())
       throw new IllegalArgumentException(
-          "volume %s has settings for sending its log, but no log".formatted(volume));
+          "volume %s has log shipping settings but no log".formatted(volume));
     if (replicas.stream().anyMatch(archives::contains))
       throw new IllegalArgumentException(
-          "%s gets the log of %s and is a replica".formatted(replicas, volume));
+          "%s cannot both receive the log of %s and be a replica".formatted(replicas, volume));
     if (!archives.contains(primary)) {
       throw new IllegalArgumentException(
           "primary " + primary + " of " + volume + " is not among its archives " + archives);
     }
   }
 
-  /** The same record with another version. */
-  public ProtectionRecord withVersion(long newVersion) {
-    return of(newVersion, sizeBytes, log, shipping);
+  /** Returns a builder. The log, source, replicas, standbys, born and history are optional. */
+  public static ProtectionRecordBuilder builder() {
+    return ProtectionRecordBuilder.builder();
   }
 
-  /** The first record of a volume, with this version (rule R0). */
+  private ProtectionRecordBuilder copy() {
+    return ProtectionRecordBuilder.builder(this);
+  }
+
+  private ProtectionRecordBuilder next() {
+    return copy().version(version + 1);
+  }
+
+  /** A copy of this record with a different version. */
+  public ProtectionRecord withVersion(long newVersion) {
+    return copy().version(newVersion).build();
+  }
+
+  /** A copy of this record that starts a new volume at the given version (rule R0). */
   public ProtectionRecord bornAs(long first) {
     return withVersion(first).withBirth(Optional.of(first));
   }
 
-  /** The same record, for a volume whose first record had that version. */
+  /** A copy of this record with a different value of {@code born}. */
   public ProtectionRecord withBirth(Optional<Long> first) {
-    return new ProtectionRecord(
-        version, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, first, history);
+    return copy().born(first).build();
   }
 
-  /** The same record, in the history in which the catalog signs it (rule J2). */
+  /** A copy of this record, tagged with the history in which the catalog signs it (rule J2). */
   public ProtectionRecord in(History group) {
-    return withHistory(Optional.of(group.id()));
+    return copy().history(Optional.of(group.id())).build();
   }
 
-  /** The same record, for a copy that an archive has put aside under that name. */
+  /** This record, renamed for a copy of the volume that an archive has quarantined. */
   public ProtectionRecord named(String name) {
-    return new ProtectionRecord(
-        version, name, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
+    return copy().volume(name).build();
   }
 
-  private ProtectionRecord withHistory(Optional<String> history) {
-    return new ProtectionRecord(
-        version, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
-  }
-
-  /**
-   * Whether the other record belongs to a later volume, which got the same name after this one was
-   * cleared.
-   */
+  /** Whether the other record belongs to a later volume that reused this cleared volume's name. */
   public boolean isSucceededBy(ProtectionRecord other) {
     return !other.born.equals(born) && other.version > version;
   }
 
-  /** The next version of this record, with another size. */
+  /** The next version of this record, with a different size. */
   public ProtectionRecord withSize(long newSizeBytes) {
-    return of(version + 1, newSizeBytes, log, shipping);
+    return next().sizeBytes(newSizeBytes).build();
   }
 
-  /** The next version of this record, with another source. */
+  /** The next version of this record, with a different source. */
   public ProtectionRecord withSource(String device, SourceIdentity source) {
-    long next = version + 1;
-    return new ProtectionRecord(
-        next, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
+    return next().device(device).source(source).build();
   }
 
-  /** The same record of a plain volume, whose source another storage reads. */
+  /** A copy of this record in which the given server reads the plain volume's source. */
   public ProtectionRecord readBy(String server) {
-    return new ProtectionRecord(
-        version, volume, kind, sizeBytes, device, server, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
+    return copy().storage(server).build();
   }
 
-  /** The next version of this record, with that archive as a replica. */
+  /** The next version of this record, with the given archive as a replica. */
   public ProtectionRecord withReplica(String archive) {
-    return withCopies(version + 1, without(archives, archive), with(replicas, archive), primary);
+    return next()
+        .archives(without(archives, archive))
+        .replicas(with(replicas, List.of(archive)))
+        .build();
   }
 
-  /** The next version of this record, in which that archive also gets the log. */
+  /** The next version of this record, in which the given archive also receives the log. */
   public ProtectionRecord withArchive(String archive) {
-    return withCopies(version + 1, with(archives, archive), without(replicas, archive), primary);
+    return next()
+        .archives(with(archives, List.of(archive)))
+        .replicas(without(replicas, archive))
+        .build();
   }
 
   /**
-   * The next version of this record, with another primary archive. For a logged volume, the same
-   * archives get the log as before. For a plain volume, all other archives become replicas.
+   * The next version of this record, with a different primary archive. For a logged volume, the set
+   * of archives that receive the log does not change. For a plain volume, all other archives become
+   * replicas.
    */
   public ProtectionRecord withPrimary(String archive) {
     List<String> first = with(List.of(archive), log.isPresent() ? archives : List.of());
-    return withCopies(
-        version + 1,
-        first,
-        copies().stream().filter(copy -> !first.contains(copy)).toList(),
-        archive);
-  }
-
-  private static List<String> with(List<String> archives, String one) {
-    return with(archives, List.of(one));
+    List<String> others = copies().stream().filter(copy -> !first.contains(copy)).toList();
+    return next().archives(first).replicas(others).primary(archive).build();
   }
 
   private static List<String> with(List<String> archives, List<String> more) {
@@ -260,21 +175,14 @@ public record ProtectionRecord(
     return archives.stream().filter(archive -> !archive.equals(one)).toList();
   }
 
-  private ProtectionRecord withCopies(
-      long version, List<String> archives, List<String> replicas, String primary) {
-    return new ProtectionRecord(
-        version, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
-  }
+  // ---- multiple storage servers (rule R8)
 
-  // ---- several storages (rule R8)
-
-  /** All storages that serve the volume: the target first. */
+  /** All storage servers that serve the volume, with the target first. */
   public List<String> storages() {
     return Stream.concat(Stream.of(storage), standbys.stream().map(Standby::storage)).toList();
   }
 
-  /** Whether the log of that storage is sent to the archives. */
+  /** Whether the given storage server sends its log to the archives. */
   public boolean sendsLog(String server) {
     return storage.equals(server) || standby(server).filter(Standby::successor).isPresent();
   }
@@ -283,100 +191,81 @@ public record ProtectionRecord(
     return standbys.stream().filter(one -> one.storage().equals(server)).findFirst();
   }
 
-  /** This record, with the device and the log of the volume at that storage. */
+  /** A copy of this record with the device and log used on the given storage server. */
   public ProtectionRecord at(String server) {
-    return standby(server).map(its -> withPlace(version, storage, its, standbys)).orElse(this);
+    return standby(server).map(place -> copyAt(place).build()).orElse(this);
   }
 
   /** The next version of this record, with these standbys. */
   public ProtectionRecord withStandbys(List<Standby> newStandbys) {
-    return withPlace(version + 1, storage, place(), newStandbys);
+    return copyAt(place()).version(version + 1).standbys(newStandbys).build();
   }
 
-  /** The next version of this record, in which a standby and the target exchange their roles. */
+  /** The next version of this record, in which a standby and the target swap roles. */
   public ProtectionRecord withTarget(String server) {
     Stream<Standby> others = standbys.stream().filter(one -> !one.storage().equals(server));
-    return withPlace(
-        version + 1,
-        server,
-        standby(server).orElseThrow(),
-        Stream.concat(Stream.of(place()), others).toList());
+    return copyAt(standby(server).orElseThrow())
+        .version(version + 1)
+        .storage(server)
+        .standbys(Stream.concat(Stream.of(place()), others).toList())
+        .build();
   }
 
   private Standby place() {
     return new Standby(storage, device, log.orElseThrow(), source, false);
   }
 
-  private ProtectionRecord withPlace(
-      long newVersion, String newStorage, Standby place, List<Standby> newStandbys) {
+  private ProtectionRecordBuilder copyAt(Standby place) {
     LogPlan plan = log.orElseThrow();
-    return new ProtectionRecord(
-        newVersion,
-        volume,
-        kind,
-        sizeBytes,
-        place.device(),
-        newStorage,
-        archives,
-        primary,
-        Optional.of(place.log().with(plan.onFull(), plan.cutSeconds())),
-        shipping,
-        place.source(),
-        replicas,
-        newStandbys,
-        born,
-        history);
+    return copy()
+        .device(place.device())
+        .log(Optional.of(place.log().with(plan.onFull(), plan.cutSeconds())))
+        .source(place.source());
   }
 
-  /**
-   * Whether the volume needs that server: as storage or archive, or because a proxy still has diffs
-   * of it.
-   */
+  /** Whether the server is the volume's storage server, its archive, or a proxy with its diffs. */
   public boolean dependsOn(String server) {
     return storages().contains(server) || copies().contains(server) || senders().contains(server);
   }
 
-  /**
-   * The servers that may have data that an archive lacks: the storage, then all proxies that got
-   * its log.
-   */
+  /** Servers that may hold unarchived data: the storage server, followed by its proxies. */
   public List<String> senders() {
     return with(List.of(storage), shipping.map(Shipping::allProxies).orElse(List.of()));
   }
 
-  /**
-   * The next version of this record, without that archive or proxy. The primary archive cannot go.
-   */
+  /** The next version, without the given archive or proxy. The primary cannot be removed. */
   public ProtectionRecord withoutServer(String server) {
-    return of(version + 1, sizeBytes, log, shipping.map(its -> its.without(server)))
-        .withCopies(version + 1, without(archives, server), without(replicas, server), primary);
+    return next()
+        .shipping(shipping.map(settings -> settings.without(server)))
+        .archives(without(archives, server))
+        .replicas(without(replicas, server))
+        .build();
   }
 
-  /**
-   * All archives that have data of the volume, or will get them. Those that get the log come first.
-   */
+  /** Archives that hold or will hold the volume's data. Those that receive the log come first. */
   public List<String> copies() {
     return Stream.concat(archives.stream(), replicas.stream()).toList();
   }
 
-  /** The archive for the input of a run; null for the primary one, which is the default. */
+  /** The archive to name in a run's input; null for the primary, which is the default. */
   public String unlessPrimary(String archive) {
     return archive.equals(primary) ? null : archive;
   }
 
-  /** {@link #copies} without that archive. */
+  /** {@link #copies} without the given archive. */
   public List<String> copiesBut(String archive) {
     return without(copies(), archive);
   }
 
-  /** The next version of this record, with other settings for sending the log. */
+  /** The next version of this record, with different log transfer settings. */
   public ProtectionRecord withSettings(LogPlan newLog, Shipping newShipping) {
-    return of(version + 1, sizeBytes, Optional.of(newLog), Optional.of(newShipping));
+    return next().log(Optional.of(newLog)).shipping(Optional.of(newShipping)).build();
   }
 
   /**
-   * Whether the other record is this one, or a later one of the same volume. It must have the same
-   * log device, unless other storages serve the volume. A plain volume may move to another storage.
+   * Whether the other record equals this one or is a valid later version of it. The log device must
+   * stay the same, unless the set of storage servers changes. A plain volume may move to another
+   * storage server.
    */
   public boolean mayBecome(ProtectionRecord later) {
     if (later.version <= version) return later.equals(this);
@@ -384,14 +273,21 @@ public record ProtectionRecord(
     boolean sameStorages = later.storage.equals(storage) && later.standbys.equals(standbys);
     if (log.isPresent() && !sameStorages) return later.volume.equals(volume);
     Optional<LogPlan> sameLog =
-        later.log.map(its -> log.orElseThrow().with(its.onFull(), its.cutSeconds()));
-    ProtectionRecord expected = of(later.version - 1, later.sizeBytes, sameLog, later.shipping);
+        later.log.map(plan -> log.orElseThrow().with(plan.onFull(), plan.cutSeconds()));
     return later.equals(
-        expected
-            .withSource(later.device, later.source)
-            .readBy(later.storage)
-            .withCopies(later.version, later.archives, later.replicas, later.primary)
-            .withHistory(later.history));
+        copy()
+            .version(later.version)
+            .sizeBytes(later.sizeBytes)
+            .device(later.device)
+            .source(later.source)
+            .storage(later.storage)
+            .archives(later.archives)
+            .primary(later.primary)
+            .replicas(later.replicas)
+            .log(sameLog)
+            .shipping(later.shipping)
+            .history(later.history)
+            .build());
   }
 
   /**
@@ -400,16 +296,12 @@ public record ProtectionRecord(
   public void requireNext(ProtectionRecord next) throws RefusedException {
     if (mayBecome(next)) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.VERSION_CONFLICT, "the record is not this volume's next one")
-            .attempted("use version %d of the record of %s".formatted(next.version, volume))
-            .found("this server has version %d, which it does not continue".formatted(version))
+        Refusal.of(
+                RefusalCode.VERSION_CONFLICT, "this is not the next version of the volume's record")
+            .attempted("use record version %d for %s".formatted(next.version, volume))
+            .found(
+                "this server has version %d, and the new record is not its successor"
+                    .formatted(version))
             .next("backstay doctor " + volume));
-  }
-
-  private ProtectionRecord of(
-      long version, long sizeBytes, Optional<LogPlan> log, Optional<Shipping> shipping) {
-    return new ProtectionRecord(
-        version, volume, kind, sizeBytes, device, storage, archives, primary, log, shipping, source,
-        replicas, standbys, born, history);
   }
 }

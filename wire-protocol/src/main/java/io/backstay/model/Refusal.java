@@ -3,12 +3,12 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * An expected error. It is a value and becomes an exception only in a workflow or on the command
- * line.
+ * An expected error. It is passed as a value, and becomes an exception only in a workflow or on the
+ * command line.
  *
  * @param message the error in one sentence
- * @param attempted the attempted action and its object
- * @param found the obstacle
+ * @param attempted the attempted action and its target
+ * @param found what prevented the action
  * @param next the next step for the user
  */
 public record Refusal(
@@ -37,7 +37,7 @@ public record Refusal(
     return new Refusal(code, message, attempted, found, what);
   }
 
-  /** The same refusal, with a maximum length for each text. */
+  /** A copy of this refusal with each text truncated to a maximum length. */
   public Refusal cut(int max) {
     return new Refusal(code, cut(message, max), cut(attempted, max), cut(found, max), next);
   }

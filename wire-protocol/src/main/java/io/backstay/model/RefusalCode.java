@@ -7,43 +7,42 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The reasons for a refusal. Each has a stable word for scripts and workflows (rule K4), tells the
- * caller whether to retry, and has an exit code of the command line
- * (docs/reference/command-line.md).
+ * The reasons for a refusal. Each has a stable name for scripts and workflows (rule K4), retry
+ * advice for the caller, and a command-line exit code (docs/reference/command-line.md).
  */
 public enum RefusalCode {
   ALREADY_RUNNING(Advice.REFUSE, 7),
-  /** The same operation id or workflow id was used before with another input (rule K3). */
+  /** The same operation id or workflow id was used before with different input (rule K3). */
   DIFFERENT_INPUT(Advice.REFUSE, 7),
-  /** The command has a lower epoch than one that the server has seen (rule K2). */
+  /** The command's epoch is lower than the highest epoch that the server has seen (rule K2). */
   FENCED(Advice.FENCED, 7),
   /** Another run has taken over the reservation; this run undoes nothing (rule K2). */
   SUPERSEDED(Advice.FENCED, 7),
-  /** Retention and another operation exclude each other; the later one waits (rule G4). */
+  /** Retention conflicts with another operation; whichever started later waits (rule G4). */
   BUSY(Advice.RETRY, 7),
   HELD(Advice.REFUSE, 7),
   /** The point is locked until a later time (rule T1). */
   LOCKED(Advice.REFUSE, 7),
-  /** Something else on this machine uses the file or device. Each path has only one user. */
+  /** The file or device is already in use on this host. Paths cannot be shared. */
   IN_USE(Advice.REFUSE, 7),
-  /** The clocks of two servers differ too much to remove old data (rule T3). */
+  /** Old data is not removed because the clocks of two servers differ too much (rule T3). */
   CLOCK_DOUBT(Advice.REFUSE, 7),
-  /** Somebody else has changed the record since it was read. */
+  /** The record has been modified since it was read. */
   VERSION_CONFLICT(Advice.REFUSE, 7),
   NEWER_RECORD(Advice.RETRY, 7),
   /**
-   * Other servers have another log with the same session number, or no longer follow that session.
-   * The storage begins a new one (rule M2).
+   * Other servers have a conflicting log for the storage server's session, or no longer accept that
+   * session's log. The storage server starts a new session (rule M2).
    */
   OTHER_LOG(Advice.REFUSE, 4),
   /**
-   * The storage has an older copy of its disk: other servers have newer writes of the volume. A
-   * person has to choose which data to keep (rule P3).
+   * The storage server's disk was rolled back: other servers have newer writes to the volume. An
+   * operator has to choose which data to keep (rule P3).
    */
   SOURCE_OLD(Advice.REFUSE, 4),
   /**
-   * The two servers belong to different histories of the group, or the catalog has an older copy of
-   * its files. A person has to decide which one is right (rule J3).
+   * The two servers belong to different histories of the group, or the catalog's files were rolled
+   * back. An operator has to decide which history to keep (rule J3).
    */
   OTHER_HISTORY(Advice.RETRY, 4),
   CANCELLED(Advice.REFUSE, 5),
@@ -53,36 +52,33 @@ public enum RefusalCode {
   UNKNOWN_WORKFLOW(Advice.REFUSE, 6),
   NOT_FOUND(Advice.REFUSE, 6),
   POINT_NOT_REACHABLE(Advice.REFUSE, 13),
-  /** The log up to the point was discarded, and no server has it (rule L6). */
+  /** The log up to the point was discarded, and no server has a copy (rule L6). */
   NEVER_RESTORABLE(Advice.REFUSE, 13),
   ALREADY_EXISTS(Advice.REFUSE, 4),
   /** The state of the volume, or a running operation, does not allow this. */
   WRONG_STATE(Advice.REFUSE, 4),
   NOT_EMPTY(Advice.REFUSE, 4),
   TOO_SMALL(Advice.REFUSE, 4),
-  /** There are not enough archives in different places for the copies of a volume (rule R7). */
+  /** There are too few archives in distinct locations to hold the volume's copies (rule R7). */
   TOO_FEW_ARCHIVES(Advice.REFUSE, 4),
-  /**
-   * The path cannot be used: a directory instead of a file, a file that the server may not open,
-   * and the like.
-   */
+  /** The path cannot be used: for example, it is a directory, or the server cannot access it. */
   UNUSABLE_PATH(Advice.REFUSE, 4),
   /** A volume cannot shrink, because data after the new end would be lost (rule L9). */
   WOULD_SHRINK(Advice.REFUSE, 4),
-  /** The target is not the file or device to which the operation wrote before (rule K6). */
+  /** The target is no longer the file or device that the operation wrote to earlier (rule K6). */
   TARGET_CHANGED(Advice.REFUSE, 4),
-  /** Only a volume with a log can do this (rule L10). */
+  /** The operation requires a logged volume (rule L10). */
   NEEDS_LOG(Advice.REFUSE, 4),
-  /** There is no point with which a hash backup could compare (rule H1). */
+  /** No restore point exists for a hash backup to compare against (rule H1). */
   NEEDS_FULL_BACKUP(Advice.REFUSE, 4),
   /** No part of the log is missing, so a hash backup is not needed (rule H3). */
   LOG_UNBROKEN(Advice.REFUSE, 4),
-  /** No archive gets the log of this volume, so a snapshot could never be restored (rule M2). */
+  /** No archive receives this volume's log, so no snapshot would be restorable (rule M2). */
   NOT_PROTECTED(Advice.REFUSE, 4),
   NEWEST_POINT(Advice.REFUSE, 4),
-  /** From earlier releases. Now a restore waits, see {@link #PATH_NOT_APPROVED}. */
+  /** Used by earlier releases. A restore now waits instead: see {@link #PATH_NOT_APPROVED}. */
   OUTSIDE_ROOTS(Advice.REFUSE, 12),
-  /** A run names a path that no operator has permitted; it waits for that (rule U2). */
+  /** A run uses a path that no operator has permitted; the run waits for approval (rule U2). */
   PATH_NOT_APPROVED(Advice.RETRY, 12),
   NOT_AUTHORISED(Advice.REFUSE, 12),
   GRANT_REQUIRED(Advice.REFUSE, 12),
@@ -95,16 +91,14 @@ public enum RefusalCode {
   SOURCE_LONGER(Advice.REFUSE, 1),
   /** The source is a file that has grown. The next backup adopts the new size. */
   SOURCE_GREW(Advice.REFUSE, 1),
-  /** There is another file or device at the path of the source. */
+  /** The source's path no longer refers to the recorded file or device. */
   OTHER_SOURCE(Advice.REFUSE, 1),
   SOURCE_CHANGED(Advice.REFUSE, 1),
-  /** Some of several requests failed. The text contains the reason for each. */
+  /** Some requests in a batch failed. The message gives the reason for each failure. */
   SOME_FAILED(Advice.REFUSE, 3),
   VERIFICATION_FAILED(Advice.REFUSE, 9),
   CORRUPT(Advice.REFUSE, 9),
-  /**
-   * The server failed because of a bug, or because of a defect of its machine. Its log says more.
-   */
+  /** The server failed because of a bug or a fault on its host. See its log for details. */
   SERVER_FAILED(Advice.RETRY, 1),
   UNREACHABLE(Advice.RETRY, 8),
   STARTING(Advice.RETRY, 8),
@@ -114,9 +108,9 @@ public enum RefusalCode {
 
   /** The advice for the caller. */
   public enum Advice {
-    /** The cause may disappear: try again after a delay. */
+    /** The cause may be transient: retry after a delay. */
     RETRY,
-    /** The same request would get the same answer. */
+    /** Retrying the same request would give the same result. */
     REFUSE,
     /** A newer run has taken over: stop, and undo nothing. */
     FENCED
@@ -143,7 +137,7 @@ public enum RefusalCode {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** The code with that word; {@link #OTHER} for a word from a newer release (rule K7). */
+  /** The code with the given name; {@link #OTHER} for a name from a newer release (rule K7). */
   @JsonCreator
   public static RefusalCode of(String word) {
     return Arrays.stream(values())

@@ -2,7 +2,7 @@ package io.backstay.model;
 
 import java.util.Objects;
 
-/** Carries a {@link Refusal} out of a conversation to the place that answers it. */
+/** Carries a {@link Refusal} from inside a conversation to the code that sends it as the reply. */
 public final class RefusedException extends Exception {
   private static final long serialVersionUID = 1L;
   private final transient Refusal refusal;

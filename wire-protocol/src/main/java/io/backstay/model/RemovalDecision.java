@@ -5,9 +5,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Says if a retention policy, a merge or an apply removes a point, and if not, why (rule T4).
+ * Records whether a retention, merge or apply operation removes a point, or why the point is kept
+ * (rule T4).
  *
- * @param reasons reasons why the point stays; empty if it is removed
+ * @param reasons why the point is kept; empty if it is removed
  */
 public record RemovalDecision(
     long gid, Instant time, Optional<String> label, List<String> reasons) {

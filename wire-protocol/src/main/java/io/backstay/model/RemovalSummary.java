@@ -6,13 +6,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a retention run, a merge or an apply would do with the points of a volume. Its size does not
- * depend on the number of points.
+ * A preview of how a retention, merge or apply operation would affect a volume's points. The
+ * summary's size does not depend on the number of points.
  *
- * @param kept number of points that stay, on all pages
- * @param removed number of points that are removed, on all pages
+ * @param kept number of points kept, across all pages
+ * @param removed number of points removed, across all pages
  * @param firstRemoved the oldest point that is removed, on any page
- * @param lastRemoved the newest one
+ * @param lastRemoved the newest point that is removed
  * @param rows one page, oldest first
  * @param nextGid the first point of the next page; empty if this is the last page
  */
@@ -37,7 +37,7 @@ public record RemovalSummary(
   /**
    * Consecutive points with the same decision. A labelled point has a row of its own.
    *
-   * @param reasons why the points stay; empty if they are removed
+   * @param reasons why the points are kept; empty if they are removed
    */
   public record Row(
       Mark first, Mark last, long points, Optional<String> label, List<String> reasons) {
@@ -72,9 +72,9 @@ public record RemovalSummary(
   }
 
   /**
-   * Reads the decisions once, and holds no more than one page in memory.
+   * Reads the decisions in one pass and holds no more than one page in memory.
    *
-   * @param decisions in the order of their gids
+   * @param decisions in gid order
    * @param fromGid the page begins at this point; earlier points are only counted
    */
   public static RemovalSummary of(Iterable<RemovalDecision> decisions, long fromGid) {
@@ -99,7 +99,7 @@ public record RemovalSummary(
     return new RemovalSummary(kept, removed, firstRemoved, lastRemoved, rows, nextGid);
   }
 
-  /** Whether there was nothing to decide. */
+  /** Whether there were no points to evaluate. */
   public boolean hasNoPoints() {
     return kept + removed == 0;
   }

@@ -3,11 +3,10 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * The run at Temporal that asked for an operation.
+ * The Temporal run that requested an operation.
  *
- * @param workflowId such as "full-backup/vol0"; "" if no run asked
- * @param runId id of this run; after a reset in Temporal, the repeated run has another one (rule
- *     K3)
+ * @param workflowId such as "full-backup/vol0"; "" if no run requested it
+ * @param runId id of this run; it changes when the run is reset in Temporal (rule K3)
  */
 public record RequestingRun(String workflowId, String runId) {
   public static final RequestingRun NOBODY = new RequestingRun("", "");

@@ -4,13 +4,14 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * The run that may change a volume now. The catalog grants one reservation per volume (rule K2).
+ * Identifies the run that is currently allowed to change a volume. The catalog grants one
+ * reservation per volume (rule K2).
  *
  * @param workflowId workflow id of the holder
  * @param originalRunId id of the holder's run before any reset. Our workflows never use
- *     continue-as-new, because that would change it
- * @param inputHash SHA-256 in hex of the canonical input of the run, so that a second start with
- *     the same input can attach to it
+ *     continue-as-new, because that would change this id
+ * @param inputHash SHA-256, in hex, of the run's canonical input, so that a repeated request with
+ *     the same input can attach to the run
  * @param epoch increases with each reservation of the volume; the first one is 1
  */
 public record Reservation(

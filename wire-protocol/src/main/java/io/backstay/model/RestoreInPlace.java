@@ -5,13 +5,14 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Storage: replace the content of the volume with that of a point at an archive (rule P12).
+ * Storage server: replace the volume's content with a point from an archive (rule P12).
  *
- * @param gid of the point; empty for the newest one, including all writes in the volume's log
+ * @param gid the point to restore; empty for the newest point, including all writes in the volume's
+ *     log
  * @param archive server name
  * @param archiveAddress host:port
- * @param discard whether the present data are not needed, so that they are not copied
- * @param record of the volume, signed by the catalog, in case the storage has lost it
+ * @param discard whether to discard the current data instead of keeping a copy
+ * @param record the volume's signed record, in case the storage server has lost its copy
  */
 public record RestoreInPlace(
     Optional<Long> gid,
@@ -21,7 +22,7 @@ public record RestoreInPlace(
     boolean discard,
     Optional<Signed> record)
     implements Work.InPlace {
-  /** The command in the {@link Grant}; its target is "". */
+  /** The command name in the {@link Grant}. The grant's target is "". */
   public static final String COMMAND = "restore-source";
 
   public RestoreInPlace {
@@ -30,10 +31,10 @@ public record RestoreInPlace(
   }
 
   /**
-   * Refuses if there is a standby, because the clients' RAID would not notice that one side has
-   * changed (rule R8).
+   * Refuses if there is a standby, because the clients' RAID would not notice that one of its
+   * mirrors has changed (rule R8).
    *
-   * @param isLost whether a storage answers that it no longer knows the volume
+   * @param isLost tests whether a storage server reports the volume as unknown
    * @throws RefusedException {@code wrong-state}
    */
   public static void requireNoStandby(ProtectionRecord record, Predicate<String> isLost)
@@ -47,7 +48,7 @@ public record RestoreInPlace(
             .attempted("restore %s in place".formatted(record.volume()))
             .found("storages: " + String.join(", ", record.storages()))
             .next(
-                "if %2$s has the right data: backstay target set %1$s %2$s; otherwise first: backstay volume standby remove %1$s --on %2$s"
+                "if %2$s has the correct data, run: backstay target set %1$s %2$s; otherwise, first run: backstay volume standby remove %1$s --on %2$s"
                     .formatted(record.volume(), standby)));
   }
 

@@ -5,16 +5,16 @@ import java.time.ZoneId;
 import java.util.Objects;
 
 /**
- * The points of a volume that an archive keeps (rule T1). A point stays if at least one of these
- * fields keeps it.
+ * Specifies which points of a volume an archive keeps (rule T1). A point is kept if at least one of
+ * these fields selects it.
  *
- * @param last this many of the newest points
- * @param within all points that are at most this much older than the newest one
- * @param hourly the newest point of each hour, for this many hours with points; the other fields
- *     work in the same way
- * @param zone time zone in which hours, days, weeks, months and years begin
- * @param lock for this time, nothing can remove a labelled point, or the newest one of a past hour,
- *     day, week, month or year
+ * @param last keep this many of the newest points
+ * @param within keep every point that is at most this much older than the newest point
+ * @param hourly keep the newest point of each hour, for this many hours, skipping hours without
+ *     points; the other periods work the same way
+ * @param zone time zone in which hours, days, weeks, months and years start
+ * @param lock how long points are protected from removal; applies to labelled points and to the
+ *     newest point of each past hour, day, week, month or year
  */
 public record RetentionPolicy(
     int last,
@@ -26,7 +26,7 @@ public record RetentionPolicy(
     int yearly,
     ZoneId zone,
     Duration lock) {
-  /** The maximum length of a lock, because a lock that was set by mistake cannot be removed. */
+  /** The maximum duration of a lock, because a lock set by mistake cannot be removed. */
   private static final int LOCK_DAYS_MAX = 3660;
 
   /** A policy without locks. */
@@ -47,13 +47,14 @@ public record RetentionPolicy(
     Objects.requireNonNull(zone, "zone");
     lock = Objects.requireNonNullElse(lock, Duration.ZERO);
     if (lock.isNegative() || lock.toDays() > LOCK_DAYS_MAX)
-      throw new IllegalArgumentException("a lock is for at most %d days".formatted(LOCK_DAYS_MAX));
+      throw new IllegalArgumentException(
+          "a lock can last at most %d days".formatted(LOCK_DAYS_MAX));
     if (within.isNegative() || last < 0 || hourly < 0 || daily < 0 || weekly < 0)
-      throw new IllegalArgumentException("a retention policy has no negative values");
+      throw new IllegalArgumentException("a retention policy cannot have negative values");
     if (monthly < 0 || yearly < 0)
-      throw new IllegalArgumentException("a retention policy has no negative values");
+      throw new IllegalArgumentException("a retention policy cannot have negative values");
     if (within.isZero() && last + hourly + daily + weekly + monthly + yearly == 0)
       throw new IllegalArgumentException(
-          "a retention policy must keep something: use at least one option");
+          "a retention policy must keep something: specify at least one option");
   }
 }

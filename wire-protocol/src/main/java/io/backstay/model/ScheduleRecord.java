@@ -12,14 +12,15 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A schedule that starts runs, as the catalog stores it (rule S1).
+ * The catalog's record of a schedule that starts runs (rule S1).
  *
  * @param version assigned by the catalog with each change, never used twice
- * @param volumes names, separated by commas; {@code *} stands for any characters
+ * @param volumes names, separated by commas; {@code *} matches any characters
  * @param run workflow type, such as {@code Replicate}
- * @param with further fields of its input
- * @param since time when it was added or last resumed; no earlier run counts as missed
- * @param policy name of the policy to which it belongs; empty if there is none
+ * @param with additional fields of the workflow's input
+ * @param since when the schedule was added or last resumed; runs that were due earlier do not count
+ *     as missed
+ * @param policy name of the policy that owns the schedule; empty if there is none
  * @param atOnce number of volumes that each server works on at the same time; empty for the default
  */
 public record ScheduleRecord(
@@ -44,15 +45,15 @@ public record ScheduleRecord(
     /** Time between two runs. */
     Duration interval();
 
-    /** Runs start only within it (rule S2); empty for all day. */
+    /** The window in which runs may start (rule S2); empty for all day. */
     Optional<DailyWindow> window();
 
-    /** At fixed intervals, counted from a full hour or day. */
+    /** At fixed intervals, aligned to the start of an hour or day. */
     record Every(Duration interval, Optional<DailyWindow> window) implements When {
       public Every {
         if (window.isPresent() && interval.compareTo(window.get().length()) > 0)
           throw new IllegalArgumentException(
-              "the window %s is shorter than the interval: some days no run would begin"
+              "the window %s is shorter than the interval: on some days no run would start"
                   .formatted(window.get()));
       }
 
@@ -66,7 +67,7 @@ public record ScheduleRecord(
       public Daily {
         if (window.isPresent() && !window.get().contains(at))
           throw new IllegalArgumentException(
-              "%s is outside of the window %s: no run would begin".formatted(at, window.get()));
+              "%s is outside the window %s: no run would start".formatted(at, window.get()));
       }
 
       public Daily(LocalTime at, ZoneId zone) {
@@ -89,7 +90,7 @@ public record ScheduleRecord(
     Objects.requireNonNull(since, "since");
   }
 
-  /** A schedule with the default number of volumes at once. */
+  /** A schedule with the default concurrency. */
   public ScheduleRecord(
       String name,
       long version,
@@ -126,7 +127,7 @@ public record ScheduleRecord(
         name, version, volumes, run, with, when, paused, since, policy, number);
   }
 
-  /** Paused, or resumed at that time. */
+  /** A copy of this schedule, paused or resumed at the given time. */
   public ScheduleRecord paused(boolean nowPaused, Instant now) {
     return new ScheduleRecord(
         name,

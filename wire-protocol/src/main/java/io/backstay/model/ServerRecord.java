@@ -10,15 +10,16 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * The catalog's record of a server: one process with one role on one node (rule K1).
+ * The catalog's record of a server: one process with one role on one host (rule K1).
  *
  * @param address host:port of the data and command port
  * @param metricsAddress host:port of /metrics, /health and /ready
- * @param labels place of the server, such as {@code datacenter=tokyo} and {@code rack=r1} (rule R7)
+ * @param labels location of the server, such as {@code datacenter=tokyo} and {@code rack=r1} (rule
+ *     R7)
  * @param key SHA-256 of its public key, in hex. Only the server with this key belongs to the group
  *     (rule N4). Empty in records that are not in the catalog yet
- * @param protocol version of the protocol that the group uses (rule N12). Only in the record of the
- *     catalog
+ * @param protocol version of the protocol that the group uses (rule N12). Set only in the catalog
+ *     server's own record
  */
 public record ServerRecord(
     String name,
@@ -29,7 +30,7 @@ public record ServerRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) SortedMap<String, String> labels,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> key,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> protocol) {
-  /** The node of a server can be used like a label, so no real label may have this name. */
+  /** Reserved label name. Its value is always the server's host. */
   public static final String NODE = "node";
 
   private static final int LABELS_MAX = 16;
@@ -45,7 +46,7 @@ public record ServerRecord(
     Objects.requireNonNull(protocol, "protocol");
   }
 
-  /** Without labels and key. */
+  /** Creates a record without labels or a key. */
   public ServerRecord(String name, Role role, String node, String address, String metricsAddress) {
     this(
         name,
@@ -58,40 +59,40 @@ public record ServerRecord(
         Optional.empty());
   }
 
-  /** The same server, in a group that uses this version. */
+  /** A copy of this record with the given group protocol version. */
   public ServerRecord withProtocol(int version) {
     return new ServerRecord(
         name, role, node, address, metricsAddress, labels, key, Optional.of(version));
   }
 
-  /** The same server with these labels and no others. */
+  /** A copy of this record with its labels replaced. */
   public ServerRecord withLabels(Map<String, String> newLabels) {
     return new ServerRecord(
         name, role, node, address, metricsAddress, new TreeMap<>(newLabels), key, protocol);
   }
 
-  /** The same server, reached elsewhere. */
+  /** A copy of this record with a different address. */
   public ServerRecord withAddress(String newAddress) {
     return new ServerRecord(name, role, node, newAddress, metricsAddress, labels, key, protocol);
   }
 
-  /** The same server with this key. */
+  /** A copy of this record with the given key. */
   public ServerRecord withKey(String newKey) {
     return new ServerRecord(
         name, role, node, address, metricsAddress, labels, Optional.of(newKey), protocol);
   }
 
-  /** Name or IP address by which its host is reached. */
+  /** Name or IP address of the server's host. */
   public String host() {
     return hostOf(address);
   }
 
-  /** "h1" of "h1:17700", "::1" of "[::1]:17700". */
+  /** Extracts the host: "h1" from "h1:17700", "::1" from "[::1]:17700". */
   public static String hostOf(String address) {
     return address.replaceFirst(":\\d+$", "").replaceAll("^\\[|]$", "");
   }
 
-  /** The value of a label, or the name of the node for {@link #NODE}. */
+  /** The value of a label, or the host's name for {@link #NODE}. */
   public Optional<String> place(String label) {
     return Optional.ofNullable(label.equals(NODE) ? node : labels.get(label));
   }
@@ -99,7 +100,7 @@ public record ServerRecord(
   /**
    * Checks labels, and sorts them by name.
    *
-   * @throws IllegalArgumentException with a message that explains the valid labels
+   * @throws IllegalArgumentException with a message that explains which labels are valid
    */
   public static SortedMap<String, String> checked(Map<String, String> labels) {
     labels.forEach((label, value) -> {
@@ -108,14 +109,14 @@ public record ServerRecord(
     });
     if (labels.containsKey(NODE))
       throw new IllegalArgumentException(
-          "'node' cannot be a label: Backstay knows the node of each server");
+          "'node' is a reserved label: Backstay already knows each server's host");
     if (labels.size() > LABELS_MAX)
       throw new IllegalArgumentException(
-          "a server has at most %d labels, not %d".formatted(LABELS_MAX, labels.size()));
+          "a server can have at most %d labels, not %d".formatted(LABELS_MAX, labels.size()));
     return Collections.unmodifiableSortedMap(new TreeMap<>(labels));
   }
 
-  /** Such as "datacenter=tokyo, rack=r1"; empty without labels. */
+  /** Formats labels as "datacenter=tokyo, rack=r1"; empty if there are none. */
   public static String words(Map<String, String> labels) {
     return labels.entrySet().stream()
         .map(label -> label.getKey() + "=" + label.getValue())

@@ -5,13 +5,13 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A period in which a volume's log has no gap. After a gap a new session begins (rule M2).
+ * A period in which a volume's log has no gap. A new session starts after a gap (rule M2).
  *
- * @param number increases with each session of a volume; a new volume begins with 0
- * @param uuid of the log, in its super sector and in each wlog
- * @param firstGid gid of its first cut; empty for a local session, which has no cuts and whose log
- *     no archive receives
- * @param firstLsid its first position in the log
+ * @param number increases with each session of a volume; a new volume starts at 0
+ * @param uuid the log's uuid, stored in its super sector and in each wlog
+ * @param firstGid gid of the session's first cut; empty for a local session, which has no cuts and
+ *     sends no log to archives
+ * @param firstLsid the session's first position in the log
  */
 public record Session(int number, SessionUuid uuid, Optional<Long> firstGid, long firstLsid) {
   public Session {
@@ -22,7 +22,8 @@ public record Session(int number, SessionUuid uuid, Optional<Long> firstGid, lon
         || number == 0 && firstGid.isPresent()
         || firstGid.orElse(0L) < 0)
       throw new IllegalArgumentException(
-          "session %d from lsid %d with first gid %s".formatted(number, firstLsid, firstGid));
+          "invalid session %d from lsid %d with first gid %s"
+              .formatted(number, firstLsid, firstGid));
   }
 
   /** A local session has no cuts, and its log is released as soon as it is applied. */

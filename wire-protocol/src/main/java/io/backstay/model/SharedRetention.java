@@ -3,9 +3,9 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * A retention policy for all volumes whose names match, also for those that are added later. An
- * operator signs it, and the archive checks the signature each time it removes points by it (rule
- * T1). A volume's own policy has priority.
+ * A retention policy for all volumes whose names match a pattern, including volumes added later. An
+ * operator signs it, and the archive checks the signature each time it removes points under this
+ * policy (rule T1). A volume's own policy takes precedence.
  *
  * @param volumes in the format of {@link Names#matching}
  */

@@ -8,14 +8,14 @@ import java.util.stream.Stream;
  * Settings for sending the log of a volume to its archives: proxies, compression, limits (rules X1,
  * X2).
  *
- * @param proxies server names, in the order in which the storage tries them; empty: the log is not
- *     sent
- * @param releaseOn servers that must have stored the log before the storage discards it
- * @param compression of the wdiffs
- * @param bytesPerSecondMax maximum rate of the log from the storage; 0 for no limit
+ * @param proxies server names, in the order in which the storage server tries them; if empty, the
+ *     log is not sent
+ * @param releaseOn servers that must have stored the log before the storage server discards it
+ * @param compression how wdiffs are compressed
+ * @param bytesPerSecondMax maximum rate at which the storage server sends log; 0 for no limit
  * @param diffBytesPerSecondMax maximum rate of diffs from a proxy to an archive; 0 for no limit
- * @param formerProxies proxies that were removed. They get no more log, but still send their diffs
- *     to the archives
+ * @param formerProxies proxies that were removed. They receive no more log, but still send their
+ *     diffs to the archives
  */
 public record Shipping(
     List<String> proxies,
@@ -33,12 +33,6 @@ public record Shipping(
     this(proxies, releaseOn, compression, bytesPerSecondMax, diffBytesPerSecondMax, List.of());
   }
 
-  /** Without a limit for diffs. */
-  public Shipping(
-      List<String> proxies, ReleaseOn releaseOn, Compression compression, long bytesPerSecondMax) {
-    this(proxies, releaseOn, compression, bytesPerSecondMax, 0L);
-  }
-
   public static final Shipping NONE =
       new Shipping(List.of(), ReleaseOn.PROXY, Compression.DEFAULT, 0, 0L);
 
@@ -51,19 +45,18 @@ public record Shipping(
     List<String> all = Stream.concat(proxies.stream(), formerProxies.stream()).toList();
     for (String proxy : all) Names.require("server", proxy);
     if (all.stream().distinct().count() != all.size())
-      throw new IllegalArgumentException("a proxy stands twice in " + all);
+      throw new IllegalArgumentException("a proxy appears twice in " + all);
     if (bytesPerSecondMax < 0 || diffBytesPerSecondMax < 0)
       throw new IllegalArgumentException(
-          "rate limits %d, %d: one is negative"
+          "rate limits must not be negative; got %d and %d"
               .formatted(bytesPerSecondMax, diffBytesPerSecondMax));
   }
 
-  /** All proxies that may have diffs of the volume. */
+  /** All proxies that may hold diffs of the volume. */
   public List<String> allProxies() {
     return Stream.concat(proxies.stream(), formerProxies.stream()).toList();
   }
 
-  /** Without that former proxy, because it has no more diffs. */
   Shipping without(String proxy) {
     return new Shipping(
         proxies.stream().filter(one -> !one.equals(proxy)).toList(),

@@ -3,7 +3,7 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * Signed bytes with the signer's certificate. {@code io.backstay.authority} checks them.
+ * Signed bytes with the signer's certificate. {@code io.backstay.authority} verifies the signature.
  *
  * @param content CBOR of a {@link ProtectionRecord} (signed by the catalog) or of a {@link Grant}
  *     (signed by an operator)
@@ -16,7 +16,7 @@ public record Signed(Bytes content, Bytes signature, Bytes certificate) {
     Objects.requireNonNull(certificate, "certificate");
   }
 
-  /** Shortened, because errors contain it, and thousands of digits help nobody. */
+  /** Abbreviated, because this appears in error messages, where thousands of digits are useless. */
   @Override
   public String toString() {
     return "Signed[%d bytes]".formatted(content.size());

@@ -1,18 +1,15 @@
 package io.backstay.model;
 
-/**
- * Checks a new size for a volume (rule L9). All servers use it, so an impossible size gets the same
- * error everywhere.
- */
+/** Checks a volume's new size (rule L9). Shared so that all servers give the same error. */
 public record SizeChange(String volume, long fromBytes, long toBytes) {
   /** The size of a plain volume must be a multiple of this. */
   public static final int SECTOR_BYTES = 512;
 
   /**
-   * The change from the record that a server has to the next one.
+   * The change from a server's current record to the next one.
    *
-   * @throws RefusedException {@code version-conflict} if the next record is older, or belongs to
-   *     another volume
+   * @throws RefusedException {@code version-conflict} if the next record is older than the current
+   *     one, or belongs to another volume
    */
   public static SizeChange between(ProtectionRecord known, ProtectionRecord next)
       throws RefusedException {
@@ -21,7 +18,7 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
   }
 
   /**
-   * @throws RefusedException {@code would-shrink}; the same size is allowed
+   * @throws RefusedException {@code would-shrink} if the new size is smaller
    */
   public void requireGrowth() throws RefusedException {
     if (toBytes >= fromBytes) return;
@@ -29,7 +26,7 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
         Refusal.of(RefusalCode.WOULD_SHRINK, "a volume cannot shrink")
             .attempted(attempted())
             .found("%d bytes".formatted(fromBytes))
-            .next("add a smaller volume and copy what is to stay"));
+            .next("add a smaller volume and copy the data that you want to keep"));
   }
 
   /**
@@ -38,10 +35,10 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
   public void requireRoom(String device, long deviceBytes) throws RefusedException {
     if (deviceBytes >= toBytes) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.TOO_SMALL, "the volume's device is smaller than that")
+        Refusal.of(RefusalCode.TOO_SMALL, "the volume's device is smaller than the requested size")
             .attempted(attempted())
             .found("%s has %d bytes".formatted(device, deviceBytes))
-            .next("make the device larger first, then give the same command again"));
+            .next("enlarge the device, then rerun the command"));
   }
 
   public String attempted() {

@@ -4,14 +4,14 @@ import io.backstay.seam.SourceIdentity;
 import java.util.Objects;
 
 /**
- * Another storage that serves the same bytes as the target of a logged volume, because its clients
- * write to both (rule R8). Its log is not sent to any archive.
+ * An additional storage server for a logged volume. It holds the same data as the target, because
+ * clients write to both (rule R8). Its log is not sent to any archive.
  *
  * @param storage server name
- * @param device absolute path of its data on that storage's node
- * @param log path of its log there; the other log settings are those of the target
+ * @param device absolute path of the data on the standby's host
+ * @param log path of the log on that host; the other log settings come from the target
  * @param source identity of {@code device}, see {@link ProtectionRecord}
- * @param successor whether it is about to become the target: then it sends its log, too
+ * @param successor whether the standby is about to become the target; if so, it also sends its log
  */
 public record Standby(
     String storage, String device, LogPlan log, SourceIdentity source, boolean successor) {
@@ -22,7 +22,7 @@ public record Standby(
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
   }
 
-  /** The same standby, with another value of {@code successor}. */
+  /** A copy of this standby with a different value of {@code successor}. */
   public Standby succeeding(boolean isSuccessor) {
     return new Standby(storage, device, log, source, isSuccessor);
   }

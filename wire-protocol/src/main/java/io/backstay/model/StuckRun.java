@@ -4,23 +4,23 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * A run at Temporal that does not continue by itself (rule F3).
+ * A Temporal run that cannot continue on its own (rule F3).
  *
  * @param workflowType such as "FullBackup"
  * @param since start of the run
- * @param found Temporal's explanation, for people
+ * @param found Temporal's human-readable explanation
  */
 public record StuckRun(
     String workflowId, String workflowType, Cause cause, Instant since, String found) {
-  /** The reason why the run does not continue. */
+  /** Why the run is stuck. */
   public enum Cause {
-    /** Its workflow tasks fail again and again: a bug, or a worker of another release. */
+    /** The run's workflow tasks keep failing, because of a bug or a worker from another release. */
     TASKS_FAIL,
-    /** No worker polls its task queue. */
+    /** No worker polls the run's task queue. */
     NOBODY_POLLS,
-    /** Workers poll it, but none takes the run: it may be pinned to another version of them. */
+    /** Workers poll the queue but ignore the run, which may be pinned to another worker version. */
     NOBODY_TAKES_IT,
-    /** Somebody paused one of its activities in Temporal. */
+    /** One of the run's activities was paused in Temporal. */
     PAUSED
   }
 

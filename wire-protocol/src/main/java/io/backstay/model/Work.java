@@ -5,66 +5,66 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The order that starts an operation at a server, with all its parameters (rule K3). If the same
- * operation id comes again with the same work, it attaches to the operation or gets its result.
- * With other work it is refused as {@link RefusalCode#DIFFERENT_INPUT}.
+ * The request that starts an operation on a server, with all its parameters (rule K3). Repeating an
+ * operation id with the same work attaches to the operation or returns its result. Repeating it
+ * with different work is refused as {@link RefusalCode#DIFFERENT_INPUT}.
  */
 public sealed interface Work {
-  /** Work of a storage. */
+  /** Work performed by a storage server. */
   sealed interface AtStorage extends Work {}
 
-  /** Work of a storage that restores the volume itself. */
+  /** Work in which a storage server restores a volume in place. */
   sealed interface InPlace extends AtStorage permits RestoreInPlace {}
 
-  /** Work of an archive. */
+  /** Work performed by an archive. */
   sealed interface AtArchive extends Work {}
 
-  /** Work of an archive that checks or repairs its data. */
+  /** Work in which an archive checks or repairs its data. */
   sealed interface Checking extends AtArchive permits Heal, RestoreDrill, VerifySource {}
 
-  /** Work that gives the server the next record of the volume. */
+  /** Work that gives the server a new version of the volume's record. */
   sealed interface NewRecord extends Work {
     Signed record();
   }
 
-  /** Work of a storage that sends the volume, or the differences, to an archive. */
+  /** Work in which a storage server sends a volume, or its changes, to an archive. */
   sealed interface Backup extends AtStorage {
-    /** Server name. */
+    /** The archive's server name. */
     String archive();
 
-    /** host:port. */
+    /** The archive's address, as host:port. */
     String archiveAddress();
 
-    /** 0 for no limit. */
+    /** The rate limit; 0 for no limit. */
     long bytesPerSecondMax();
   }
 
   OperationKind kind();
 
-  /** Whether the work may destroy data that somebody wants to keep (rule K11). */
+  /** Whether the work may destroy data that is still wanted (rule K11). */
   default boolean destroys() {
     return kind().destroys();
   }
 
   /**
-   * The operator's {@link Grant}, if the work needs one. It is not part of the run: the worker gets
-   * it from the catalog when it starts the work (rule U3).
+   * The operator's {@link Grant}, if the work needs one. The run does not store the grant: the
+   * worker fetches it from the catalog when starting the work (rule U3).
    */
   default Optional<Signed> grant() {
     return Optional.empty();
   }
 
-  /** The same work with that grant. */
+  /** A copy of this work with the given grant. */
   default Work with(Optional<Signed> grant) {
     return this;
   }
 
-  /** The same work without its grant, by which a second start recognises the first one. */
+  /** A copy of this work without its grant, used to recognise a repeated start command. */
   default Work withoutGrant() {
     return with(Optional.empty());
   }
 
-  /** Storage or archive: take the volume under this record. */
+  /** Storage or archive: add the volume with this record. */
   record AddVolume(Signed record) implements AtStorage, AtArchive {
     public AddVolume {
       Objects.requireNonNull(record, "record");
@@ -77,8 +77,8 @@ public sealed interface Work {
   }
 
   /**
-   * Storage or archive: use this record, which has another size. An archive then accepts images of
-   * up to that size. A storage enlarges the volume while it is served (rule L9).
+   * Storage or archive: use this record, which sets a new volume size. An archive then accepts
+   * images of up to that size. A storage server enlarges the volume while serving it (rule L9).
    */
   record Resize(Signed record) implements NewRecord, AtStorage, AtArchive {
     public Resize {
@@ -92,8 +92,8 @@ public sealed interface Work {
   }
 
   /**
-   * Storage or archive: use this record, which has other settings for the log or the replicas.
-   * Proxies and archives also get it together with the log (rule M3).
+   * Storage or archive: switch to this record, which has new settings for the log or the replicas.
+   * Proxies and archives also receive the record together with the log (rule M3).
    */
   record SetVolume(Signed record) implements NewRecord, AtStorage, AtArchive {
     public SetVolume {
@@ -108,17 +108,18 @@ public sealed interface Work {
 
   /**
    * Storage, archive or proxy: forget the volume. An archive destroys all its points, and a proxy
-   * its diffs. The data in the volume stay at its storage, unless they should be deleted, too.
+   * destroys its diffs. The storage server keeps the volume's data unless its deletion was
+   * requested.
    *
-   * @param deleteData whether to delete the data file, too, if the storage created it; null from
-   *     earlier releases means false
+   * @param deleteData whether to also delete the data file, if the storage server created it; null
+   *     (sent by earlier releases) means false
    */
   record ClearVolume(Optional<Signed> grant, Boolean deleteData) implements AtStorage, AtArchive {
     public ClearVolume {
       deleteData = deleteData != null && deleteData;
     }
 
-    /** Keeps the data. */
+    /** Creates a request that keeps the data. */
     public ClearVolume(Optional<Signed> grant) {
       this(grant, false);
     }
@@ -138,14 +139,14 @@ public sealed interface Work {
       return target(deleteData);
     }
 
-    /** The same as {@link #target()}. */
+    /** Like {@link #target()}, for the given value of {@code deleteData}. */
     public static String target(boolean deleteData) {
       return deleteData ? "data" : "";
     }
   }
 
   /**
-   * Storage: send the whole volume to the archive.
+   * Storage server: send the whole volume to the archive.
    *
    * @param archive server name
    * @param archiveAddress host:port
@@ -167,8 +168,8 @@ public sealed interface Work {
   }
 
   /**
-   * Storage: bring the archive up to date by sending only the differences from its newest point
-   * (rule H1). The parameters are those of {@link FullBackup}.
+   * Storage server: bring the archive up to date by sending only the differences from its newest
+   * point (rule H1). The parameters are those of {@link FullBackup}.
    */
   record HashBackup(String archive, String archiveAddress, long bytesPerSecondMax)
       implements Backup {
@@ -186,13 +187,13 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: write the image of {@code gid} to a target. It has a hold instead of an epoch, which
-   * the operation owns.
+   * Archive: write the image of {@code gid} to a target. The operation takes a hold instead of a
+   * reservation.
    *
-   * @param node node of the path
-   * @param receiver the storage on that node, which writes; empty if the archive writes itself
-   *     (rule K6)
-   * @param overwrite whether a target that is not empty may be written; then the grant is needed
+   * @param node the host to restore to
+   * @param receiver the storage server on that host, which writes the data; empty if the archive
+   *     writes the target itself (rule K6)
+   * @param overwrite whether a non-empty target may be overwritten, which requires the grant
    */
   record Restore(
       long gid,
@@ -229,9 +230,7 @@ public sealed interface Work {
     }
   }
 
-  /**
-   * A storage that writes a restore for an archive on another node; {@code address} is host:port.
-   */
+  /** A storage server that writes restored data for an archive; {@code address} is host:port. */
   record Receiver(String server, String address) {
     public Receiver {
       Names.require("server", server);
@@ -239,16 +238,13 @@ public sealed interface Work {
     }
   }
 
-  /** Whether a restore may write to a target with data. */
+  /** Whether a restore may overwrite a target that contains data. */
   enum Overwrite {
     ONLY_EMPTY,
     OVERWRITE
   }
 
-  /**
-   * Archive: read the point {@code gid}, and compare it with the stored checksums and the hashes
-   * from the source.
-   */
+  /** Archive: read point {@code gid} and verify its stored checksums and source hashes. */
   record Verify(long gid, long bytesPerSecondMax) implements AtArchive {
     public Verify {
       if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
@@ -260,7 +256,7 @@ public sealed interface Work {
     }
   }
 
-  /** Archive: delete one point, never the newest and never a held one (rule L10). */
+  /** Archive: delete one point. The newest point and held points cannot be deleted (rule L10). */
   record DeletePoint(long gid, Optional<Signed> grant) implements AtArchive {
     @Override
     public OperationKind kind() {
@@ -274,8 +270,8 @@ public sealed interface Work {
   }
 
   /**
-   * Storage: a snapshot of everything that was acknowledged before (rule M1). If the operation is
-   * repeated, it returns the same snapshot.
+   * Storage server: take a snapshot of all writes acknowledged so far (rule M1). A retry returns
+   * the same snapshot.
    */
   record Snapshot(Optional<String> label) implements AtStorage {
     @Override
@@ -305,13 +301,14 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: merge neighbouring diffs from one gid to another into as few as explicit snapshots and
-   * holds allow. The other points between them can no longer be restored, so this needs a grant.
+   * Archive: merge the adjacent diffs between two gids into as few diffs as explicit snapshots and
+   * holds allow. The other points in between can no longer be restored, so this needs a grant.
    */
   record Merge(long fromGid, long toGid, Optional<Signed> grant) implements AtArchive {
     public Merge {
       if (fromGid < 0 || fromGid >= toGid)
-        throw new IllegalArgumentException("merge from gid %d to %d".formatted(fromGid, toGid));
+        throw new IllegalArgumentException(
+            "cannot merge from gid %d to %d".formatted(fromGid, toGid));
     }
 
     @Override
@@ -326,16 +323,17 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: copy the newest point to another archive (rule R1). Reads like a restore: it reserves
-   * nothing.
+   * Archive: copy the newest point to another archive (rule R1). Like a restore, it only reads and
+   * needs no reservation.
    *
-   * @param archive server name of the other one
+   * @param archive server name of the other archive
    * @param bytesPerSecondMax 0 for no limit
-   * @param newestOnly whether to send only the newest point if no diffs continue from the other
-   *     archive's points; null for false
-   * @param seed path of a file on the other archive's node that already has most of the volume
-   * @param merge whether to send neighbouring diffs as one, unless a point between them must stay;
-   *     null for false
+   * @param newestOnly whether to fall back to sending only the newest point if diffs cannot update
+   *     the other archive; null for false
+   * @param seed path of a file on the other archive's host that already contains most of the
+   *     volume's data
+   * @param merge whether to send neighbouring diffs as one, unless a point between them must be
+   *     kept; null for false
    */
   record Replicate(
       String archive,
@@ -344,9 +342,6 @@ public sealed interface Work {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,
       Boolean merge)
       implements AtArchive {
-    public Replicate(String archive, long bytesPerSecondMax) {
-      this(archive, bytesPerSecondMax, false, Optional.empty(), false);
-    }
 
     public Replicate {
       newestOnly = Objects.requireNonNullElse(newestOnly, false);
@@ -363,16 +358,15 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: use this retention policy from now on (rule T1). It needs an operator's grant, because
-   * it removes points without asking.
+   * Archive: use this retention policy from now on (rule T1). This needs an operator's grant,
+   * because the policy removes points without further approval.
    *
    * @param policy empty to keep everything
    */
   record SetRetention(Optional<RetentionPolicy> policy, Optional<Signed> grant)
       implements AtArchive {
     /**
-     * The target in the {@link Grant}. It contains the policy, so the grant is valid only for this
-     * one.
+     * The target in the {@link Grant}. It names the policy, so the grant covers no other policy.
      */
     public String target() {
       return policy.map(RetentionPolicy::toString).orElse("all");
@@ -396,10 +390,10 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: remove the points that its policy does not keep (rule T2). The archive decides which
-   * ones.
+   * Archive: remove the points that the volume's policy does not keep (rule T2). The archive
+   * selects the points.
    *
-   * @param shared a signed {@link SharedRetention} for a volume without a policy of its own
+   * @param shared a signed {@link SharedRetention}, used if the volume has no policy of its own
    */
   record Retain(Optional<Signed> shared) implements AtArchive {
     public Retain() {

@@ -14,15 +14,15 @@ public sealed interface WorkResult {
   record VolumeResized(long sizeBytes) implements WorkResult {}
 
   /**
-   * @param version of the record that the storage uses now
+   * @param version the record version that the storage server now uses
    */
   record VolumeSet(long version) implements WorkResult {}
 
   /**
-   * @param data for a storage: present path of the volume's data; empty if they were deleted, or
-   *     nobody ever wrote any
-   * @param recoverableUntil for an archive: until then, the points can be brought back, and need
-   *     their disk space; empty if they are gone
+   * @param data for a storage server: current path of the volume's data; empty if the data was
+   *     deleted or never written
+   * @param recoverableUntil for an archive: until this time, the points still use disk space and
+   *     can be undeleted; empty if they are gone
    */
   record VolumeCleared(
       long pointsDestroyed,
@@ -30,12 +30,12 @@ public sealed interface WorkResult {
       Optional<String> data,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> recoverableUntil)
       implements WorkResult {
-    /** The result of a storage. */
+    /** The result reported by a storage server. */
     public VolumeCleared(Optional<String> data) {
       this(0, 0, data, Optional.empty());
     }
 
-    /** The result of a proxy. */
+    /** The result reported by a proxy. */
     public VolumeCleared(long pointsDestroyed, long bytesFreed) {
       this(pointsDestroyed, bytesFreed, Optional.empty(), Optional.empty());
     }
@@ -45,8 +45,8 @@ public sealed interface WorkResult {
    * @param bytesRead bytes of the volume, including zero ranges
    * @param bytesSent payload bytes on the wire, including those that were sent twice
    * @param bytesResent payload bytes that were sent again after an interruption
-   * @param startedAt byte position at which the transfer of this operation began; above 0 if it
-   *     continued a partial image
+   * @param startedAt byte position at which this operation's transfer started; above 0 if it
+   *     resumed a partial image
    */
   record BackedUp(
       long gid,
@@ -67,9 +67,10 @@ public sealed interface WorkResult {
       implements WorkResult {}
 
   /**
-   * @param former gid of the point with the former content; empty if there is none
-   * @param copy path of a file with the former content at the storage; empty if there is none
-   * @param source identity of the volume's device, if it differs from that in the record
+   * @param former gid of the point that holds the previous content; empty if there is none
+   * @param copy path of a file on the storage host that holds the previous content; empty if there
+   *     is none
+   * @param source new identity of the volume's device; empty if the record is still correct
    */
   record SourceRestored(
       long gid,
@@ -88,10 +89,10 @@ public sealed interface WorkResult {
   /**
    * A point was restored, read back and compared successfully. The copy was deleted (rule P17).
    *
-   * @param machine node on which it was restored
-   * @param release of the archive
-   * @param ageSeconds age of the point when the drill began; writes of this time would have been
-   *     lost
+   * @param machine host on which the point was restored
+   * @param release the archive's software release
+   * @param ageSeconds age of the point when the drill started; a real restore would have lost the
+   *     writes since the point
    * @param seconds duration of the restore, including the comparison
    */
   record Drilled(
@@ -104,11 +105,11 @@ public sealed interface WorkResult {
       implements WorkResult {}
 
   /**
-   * @param gid of the point that was compared with the source
-   * @param proven whether all data were compared and are equal
-   * @param bytesCompared number of bytes that are certainly equal
-   * @param time of the point
-   * @param reason why nothing is proven; empty if {@code proven}
+   * @param gid the point that was compared with the source
+   * @param proven whether all data was compared and matched
+   * @param bytesCompared number of bytes known to match
+   * @param time the time of the point
+   * @param reason why the proof failed; empty if {@code proven}
    */
   record SourceVerified(
       long gid,
@@ -120,13 +121,13 @@ public sealed interface WorkResult {
       implements WorkResult {}
 
   /**
-   * @param from archive with the correct data
-   * @param healed number of replaced blocks of 64 KiB
+   * @param from the archive that supplied the intact data
+   * @param healed number of 64 KiB blocks replaced
    */
   record Healed(String from, long healed, long bytesSent, double seconds) implements WorkResult {}
 
   /**
-   * @param recoverableUntil until then, it can be brought back, and needs its disk space
+   * @param recoverableUntil until this time, the point still uses disk space and can be undeleted
    */
   record PointDeleted(
       long gid,
@@ -137,7 +138,8 @@ public sealed interface WorkResult {
   record SnapshotMade(Cut cut) implements WorkResult {}
 
   /**
-   * @param gid of the new oldest point; less than requested if no diff ends exactly there
+   * @param gid the new oldest point; lower than the requested gid if no diff ends exactly at that
+   *     gid
    * @param pointsDestroyed number of points that can no longer be restored
    */
   record Applied(long gid, int diffs, long pointsDestroyed, long bytesFreed, double seconds)
@@ -152,7 +154,7 @@ public sealed interface WorkResult {
       double seconds)
       implements WorkResult {}
 
-  /** The method of a replication (rule R1). If several were used, the one that sent most data. */
+  /** The replication method (rule R1). If several were used, the one that sent the most data. */
   enum Way {
     NOTHING,
     DIFFS,
@@ -166,18 +168,18 @@ public sealed interface WorkResult {
   }
 
   /**
-   * @param gid of the newest point that both archives have now
-   * @param points number of points that the other archive got
+   * @param gid the newest point that now exists on both archives
+   * @param points number of points that the other archive received
    */
   record Replicated(Way way, long gid, int points, long bytesSent, double seconds)
       implements WorkResult {}
 
-  /** The archive uses the policy. */
+  /** The archive has adopted the policy. */
   record RetentionSet() implements WorkResult {}
 
   /**
-   * @param kept number of points that are left
-   * @param removed number of removed points
+   * @param kept number of points kept
+   * @param removed number of points removed
    */
   record Retained(int kept, int removed, double seconds) implements WorkResult {}
 }

@@ -1,4 +1,2 @@
-/**
- * Values that two machines exchange: names, records, refusals, operations and their reports. No IO.
- */
+/** Values that hosts exchange: names, records, refusals, operations and their reports. No I/O. */
 package io.backstay.model;

@@ -4,13 +4,13 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** A file that only grows at its end. One thread at a time. */
+/** An append-only file. Not thread-safe. */
 public interface AppendFile extends Closeable {
   long sizeBytes() throws IOException;
 
   /**
    * Appends the buffer from its position to its limit. Not durable before {@link #sync()}. After a
-   * failure, any part of the bytes may be at the end of the file.
+   * failure, the data may have been partly appended.
    *
    * @throws NoSpaceException if the disk is full
    */

@@ -5,56 +5,55 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * A volume, an image or a log: bytes by position. Any thread may use it at any time; overlapping
- * writes that run at the same time leave an undefined order of their bytes, so callers order them.
+ * Random access to the bytes of a volume, an image or a log. Thread-safe, but the result of
+ * concurrent overlapping writes is undefined, so callers must order them.
  *
- * <p>Offsets are bytes and multiples of {@link #alignmentBytes()}; lengths are multiples of it, or
- * reach exactly to {@link #sizeBytes()}. Buffers must be direct and start at an aligned address
- * where the alignment is above 1 (take them from {@link BufferPool}). Later reads see written data
- * immediately. They survive a crash of the process, but a loss of power only after {@link #flush()}
- * has returned.
+ * <p>Offsets are in bytes and must be multiples of {@link #alignmentBytes()}; lengths must be
+ * multiples of it too, unless the range ends exactly at {@link #sizeBytes()}. If the alignment is
+ * above 1, buffers must be direct and start at an aligned address (use {@link BufferPool}). Later
+ * reads see written data immediately. Completed writes always survive a process crash, but survive
+ * a power loss only after {@link #flush()} has returned.
  */
 public interface BlockDevice extends Closeable {
-  /**
-   * Size in bytes when the device was opened or last {@link #remeasure measured}; never decreases.
-   */
+  /** Size in bytes when opened or last {@link #remeasure measured}; never decreases. */
   long sizeBytes();
 
   /**
-   * Checks the size of the device again, because it may have been enlarged while it is open (rule
-   * L9). If it has become shorter, the size does not change here, and reads of the missing part
+   * Checks the size of the device again, because it may have grown since it was opened (rule L9).
+   * If the device has shrunk, the reported size does not change, and reads of the missing part
    * fail.
    *
-   * @return {@link #sizeBytes()} from now on
+   * @return the new value of {@link #sizeBytes()}
    */
   default long remeasure() throws IOException {
     return sizeBytes();
   }
 
   /**
-   * Extends a file with zeroes. All who have it open see the new part immediately. It is durable
-   * after {@link #flush()}.
+   * Extends a file with zeroes. All open handles see the new part immediately. The new size is
+   * durable after {@link #flush()}.
    *
-   * @param newSizeBytes at least what {@link #remeasure()} says
-   * @throws IOException if it cannot be extended, like every block device; nothing has changed then
+   * @param newSizeBytes at least the result of {@link #remeasure()}
+   * @throws IOException if the file cannot be extended (a block device never can); in that case
+   *     nothing is changed
    * @throws IllegalStateException if the device was opened for reading only
    */
   default void extend(long newSizeBytes) throws IOException {
-    throw new IOException("%s cannot be made longer".formatted(this));
+    throw new IOException("%s cannot be extended".formatted(this));
   }
 
   /** A power of two between 1 and 4096. */
   int alignmentBytes();
 
   /**
-   * Fills the buffer from its position to its limit. A range outside of the device, and a range or
-   * buffer that is not aligned, are bugs of the caller (IllegalArgumentException).
+   * Fills the buffer from its position to its limit. A range outside the device, or an unaligned
+   * range or buffer, is a bug in the caller (IllegalArgumentException).
    */
   void read(long offset, ByteBuffer into) throws IOException;
 
   /**
-   * Like {@link #read}, but only if the bytes are in memory. Returns false, and does not move the
-   * buffer's position, if it would have to wait for a disk, or does not know that. For event loops.
+   * Like {@link #read}, but only if the bytes are in memory. Returns false, without moving the
+   * buffer's position, if the read would or might block on a disk. For event loops.
    */
   default boolean readNow(long offset, ByteBuffer into) throws IOException {
     return false;
@@ -62,36 +61,33 @@ public interface BlockDevice extends Closeable {
 
   /**
    * Writes the buffer from its position to its limit. Not durable before {@link #flush()}. After a
-   * failure, any part of the range may have the new bytes.
+   * failure, any part of the range may contain the new data.
    *
    * @throws NoSpaceException if the disk is full
    * @throws IllegalStateException if the device was opened for reading only
    */
   void write(long offset, ByteBuffer from) throws IOException;
 
-  /**
-   * Replaces the range with zeroes, and frees its space if the device supports that. Not durable
-   * before {@link #flush()}.
-   */
+  /** Zeroes the range and frees its space if supported. Not durable before {@link #flush()}. */
   void zero(long offset, long lengthBytes) throws IOException;
 
   /**
-   * The first position at or after {@code offset} that may have other bytes than zeroes, aligned
-   * down to {@link #alignmentBytes()}; {@link #sizeBytes()} if the rest is known to be zero. A
-   * device that does not know it returns {@code offset}.
+   * The first position at or after {@code offset} that may hold non-zero bytes, aligned down to
+   * {@link #alignmentBytes()}; {@link #sizeBytes()} if the rest is known to be zero. A device that
+   * cannot tell returns {@code offset}.
    */
   long nextData(long offset) throws IOException;
 
   /**
-   * Starts writing earlier data to the disk, so that the next {@link #flush()} has less to do. Only
-   * a hint: it guarantees nothing. It may block while the disk is busy.
+   * Starts writeback of previously written data, so that the next {@link #flush()} has less to do.
+   * Only a hint: it guarantees nothing. It may block while the disk is busy.
    */
   default void beginWriting(long offset, long lengthBytes) throws IOException {}
 
   /**
-   * Makes all earlier completed writes durable. After a failure, their state is unknown: the caller
-   * must write the data again and flush again, or stop using the device. Repeating only the flush
-   * is no success (rule L3).
+   * Makes all earlier completed writes durable. After a failure, the state of those writes is
+   * unknown: the caller must write the data again and flush again, or stop using the device.
+   * Retrying only the flush is not enough (rule L3).
    */
   void flush() throws IOException;
 
@@ -101,7 +97,7 @@ public interface BlockDevice extends Closeable {
   /**
    * For implementations: refuses a range outside of the device.
    *
-   * @throws IllegalArgumentException because such a range is a bug of the caller
+   * @throws IllegalArgumentException because such a range is a bug in the caller
    */
   default void requireRange(long offset, long lengthBytes) {
     long end = offset + lengthBytes;
@@ -119,8 +115,7 @@ public interface BlockDevice extends Closeable {
   default void requireLonger(long foundBytes, long newSizeBytes) {
     if (newSizeBytes < foundBytes)
       throw new IllegalArgumentException(
-          "%s has %d bytes and is not made shorter, to %d"
-              .formatted(this, foundBytes, newSizeBytes));
+          "%s has %d bytes and cannot be shrunk to %d".formatted(this, foundBytes, newSizeBytes));
   }
 
   /** For implementations: also refuses a buffer that direct IO cannot use. */
@@ -129,7 +124,7 @@ public interface BlockDevice extends Closeable {
     if (alignmentBytes() == 1) return;
     if (!buffer.isDirect() || buffer.alignmentOffset(buffer.position(), alignmentBytes()) != 0) {
       throw new IllegalArgumentException(
-          "%s: the buffer is not a direct one that starts at a multiple of %d; take it from a BufferPool"
+          "%s: the buffer must be direct and aligned to %d bytes; take it from a BufferPool"
               .formatted(this, alignmentBytes()));
     }
   }

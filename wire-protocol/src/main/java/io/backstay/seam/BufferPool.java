@@ -6,14 +6,14 @@ import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
 
 /**
- * A limited number of direct buffers, aligned for direct IO. The pool limits the memory of a
+ * A bounded pool of direct buffers, aligned for direct IO. The pool limits the memory of a
  * transfer: if all buffers are in use, a thread waits until one is returned.
  */
 public final class BufferPool {
   /** Alignment of every buffer's address, enough for direct IO on any block device. */
   public static final int ALIGNMENT_BYTES = 4096;
 
-  /** Size of each allocation, which stays in memory. It is large enough for huge pages of 2 MiB. */
+  /** Size of each allocation, which is never freed. Large enough for 2 MiB huge pages. */
   private static final int SLAB_BYTES = 8 << 20;
 
   private final int buffers;
@@ -36,7 +36,7 @@ public final class BufferPool {
   public BufferPool(int buffers, int bufferBytes, IntFunction<ByteBuffer> memory) {
     if (buffers < 1 || bufferBytes < ALIGNMENT_BYTES || bufferBytes % ALIGNMENT_BYTES != 0) {
       throw new IllegalArgumentException(
-          "a pool of %d buffers of %d bytes: both must be positive, the bytes a multiple of %d"
+          "invalid pool of %d buffers of %d bytes: both numbers must be positive, and the size must be a multiple of %d"
               .formatted(buffers, bufferBytes, ALIGNMENT_BYTES));
     }
     this.buffers = buffers;
@@ -60,8 +60,8 @@ public final class BufferPool {
         return new Lease(idle.pop().clear());
       }
     } finally {
-      // There is no memory now, but there may be some later. Other threads must not wait for this
-      // one.
+      // Allocation failed, perhaps temporarily. Release the permit so that other threads can
+      // proceed.
       if (!taken) free.release();
     }
   }
@@ -80,12 +80,12 @@ public final class BufferPool {
     return raw.slice(over == 0 ? 0 : ALIGNMENT_BYTES - over, bytes);
   }
 
-  /** Whether direct IO can use the buffer from its position on. */
+  /** Whether the buffer's current position is suitably aligned for direct IO. */
   public static boolean isAligned(ByteBuffer buffer) {
     return buffer.isDirect() && buffer.alignmentOffset(buffer.position(), ALIGNMENT_BYTES) == 0;
   }
 
-  /** A buffer of the pool until it is closed. Closing it twice is a bug and throws an exception. */
+  /** A buffer borrowed from the pool until closed. Closing twice is a bug and throws. */
   public final class Lease implements AutoCloseable {
     private ByteBuffer buffer;
 
@@ -94,7 +94,7 @@ public final class BufferPool {
     }
 
     public ByteBuffer buffer() {
-      if (buffer == null) throw new IllegalStateException("the buffer was given back already");
+      if (buffer == null) throw new IllegalStateException("the buffer was already released");
       return buffer;
     }
 

@@ -2,14 +2,14 @@ package io.backstay.seam;
 
 import java.io.IOException;
 
-/** A disk cannot be read at one moment now, and trying again does not help. */
+/** A point-in-time view of a disk cannot be taken now, and retrying does not help. */
 public final class CannotFreezeException extends IOException {
   private static final long serialVersionUID = 1L;
 
   private final String next;
 
   /**
-   * @param next what a person can do
+   * @param next what the user can do
    */
   public CannotFreezeException(String message, String next) {
     super(message);

@@ -8,18 +8,14 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * The uuid in the file system, container or partition table on a device. It is a part of the data,
- * so a copy has the same one.
+ * Reads the uuid of the file system, container or partition table on a device. The uuid is part of
+ * the data, so a copy has the same uuid.
  */
 public final class ContentIdentity {
-  /**
-   * @param magic bytes at {@code magicAt} by which this type is recognised
-   * @param uuidAt position of the uuid
-   * @param uuidBytes length of the uuid
-   */
+
   private record Uuid(String of, int magicAt, String magic, int uuidAt, int uuidBytes) {}
 
-  /** If several are found, the first one counts. */
+  /** If several entries match a device, the first is used. */
   private static final List<Uuid> UUIDS =
       List.of(
           new Uuid("LUKS container", 0, "LUKS\u00ba\u00be", 168, 40),
@@ -31,12 +27,11 @@ public final class ContentIdentity {
           new Uuid("GPT partition table", 512, "EFI PART", 512 + 56, 16),
           new Uuid("MBR partition table", 510, "\u0055\u00aa", 440, 4));
 
-  /** Number of bytes from the start of the device that contain all of them. */
   private static final int HEAD_BYTES = 0x11000;
 
   private ContentIdentity() {}
 
-  /** Such as "ext file system 3f2a..."; empty if nothing is recognised. */
+  /** Returns a description such as "ext file system 3f2a..."; empty if nothing is recognised. */
   public static String of(BlockDevice device) throws IOException {
     int length = (int) Math.min(HEAD_BYTES, device.sizeBytes());
     ByteBuffer head = BufferPool.aligned(HEAD_BYTES).limit(length);
@@ -52,7 +47,6 @@ public final class ContentIdentity {
     return "";
   }
 
-  /** Empty if the device ends before that. */
   private static byte[] bytes(ByteBuffer head, int at, int length) {
     if (at + length > head.limit()) return new byte[0];
     byte[] bytes = new byte[length];

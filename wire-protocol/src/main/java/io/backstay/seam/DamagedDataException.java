@@ -2,7 +2,7 @@ package io.backstay.seam;
 
 import java.io.IOException;
 
-/** Stored data are missing or damaged. The message says which ones. Trying again does not help. */
+/** Stored data is missing or damaged; the message says which data. Retrying does not help. */
 public abstract class DamagedDataException extends IOException {
   private static final long serialVersionUID = 1L;
 

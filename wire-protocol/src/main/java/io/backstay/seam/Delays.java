@@ -2,7 +2,7 @@ package io.backstay.seam;
 
 import java.time.Duration;
 
-/** Growing delays between attempts. */
+/** Exponential backoff between attempts. */
 public final class Delays {
   private Delays() {}
 

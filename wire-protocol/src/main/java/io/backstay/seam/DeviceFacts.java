@@ -3,16 +3,17 @@ package io.backstay.seam;
 import java.util.Objects;
 
 /**
- * The facts about a path on a machine: nothing, a file or a block device, with size and identity.
+ * Describes what exists at a path on a host: nothing, a file or a block device, with size and
+ * identity.
  *
- * @param path absolute path as the user gave it
+ * @param path absolute path as specified by the user
  * @param kind file, block device, or nothing
  * @param sizeBytes 0 if nothing is there
- * @param identity device and inode (or major:minor of a block device), stable over renames; empty
- *     if nothing is there. A restore continues only if the identity is the same as before its first
- *     write (rule K6)
- * @param empty true for an absent path, a file of length 0, or a block device without known
- *     signature whose first and last MiB are zero (rule K6)
+ * @param identity device and inode number (major:minor for a block device), unchanged by renames;
+ *     empty if nothing is there. A restore resumes only if the identity is the same as before its
+ *     first write (rule K6)
+ * @param empty true for an absent path, a file of length 0, or a block device that has no known
+ *     signature and is zero in its first and last MiB (rule K6)
  */
 public record DeviceFacts(String path, Kind kind, long sizeBytes, String identity, boolean empty) {
   public enum Kind {
@@ -29,11 +30,16 @@ public record DeviceFacts(String path, Kind kind, long sizeBytes, String identit
       throw new IllegalArgumentException("size of " + path + " is negative: " + sizeBytes);
     if (kind == Kind.ABSENT && (sizeBytes != 0 || !identity.isEmpty() || !empty)) {
       throw new IllegalArgumentException(
-          "nothing is at " + path + " but it has size " + sizeBytes + " or identity " + identity);
+          "nothing exists at "
+              + path
+              + " but it has size "
+              + sizeBytes
+              + " or identity "
+              + identity);
     }
   }
 
-  /** Such as "a file of 512 bytes". */
+  /** A description such as "a file of 512 bytes". */
   public String words() {
     return switch (kind) {
       case ABSENT -> "nothing";
@@ -42,7 +48,6 @@ public record DeviceFacts(String path, Kind kind, long sizeBytes, String identit
     };
   }
 
-  /** The same facts, with another decision about {@code empty}. */
   public DeviceFacts empty(boolean isEmpty) {
     return new DeviceFacts(path, kind, sizeBytes, identity, isEmpty);
   }

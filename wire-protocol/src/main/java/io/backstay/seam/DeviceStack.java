@@ -4,11 +4,11 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * The files and devices behind a path, by inode and device number. So Backstay detects that two
- * paths refer to the same bytes: symbolic links, a loop device and its file, a partition and its
- * disk, a logical volume and the disks below it.
+ * The files and devices behind a path, by inode and device number. This lets Backstay detect that
+ * two paths refer to the same bytes: for example through a symbolic link, or as a loop device and
+ * its file, a partition and its disk, or a logical volume and its underlying disks.
  *
- * @param self the file, directory or device; for a missing file its directory and name
+ * @param self the file, directory or device; for a missing file, its directory and name
  * @param bytes {@code self}, and all devices that share its bytes
  * @param around its parent directories, and the devices of their file system
  */
@@ -19,12 +19,12 @@ public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
     around = Set.copyOf(around);
   }
 
-  /** Whether both share bytes, so that writing to one changes the other. */
+  /** Whether the two paths share bytes, so that writing to one changes the other. */
   public boolean overlaps(DeviceStack other) {
     return bytes.contains(other.self) || other.bytes.contains(self);
   }
 
-  /** Whether this is in that directory, or in a file system on that device. */
+  /** Whether this path is inside {@code outer}: a directory, or a device with a file system. */
   public boolean liesIn(DeviceStack outer) {
     return around.contains(outer.self);
   }

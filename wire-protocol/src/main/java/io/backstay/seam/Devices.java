@@ -26,8 +26,8 @@ public interface Devices {
   /**
    * Opens an existing file or block device for reading and writing. Never creates or truncates it.
    *
-   * @throws InUseException for a block device that is mounted, part of a volume group, or opened by
-   *     this method elsewhere, and for a file that is attached as a loop device
+   * @throws InUseException if a block device is mounted, part of a volume group or already opened
+   *     by this method, or if a file is attached as a loop device
    * @throws NoSuchFileException if nothing is there
    */
   BlockDevice openWritable(String path) throws IOException;
@@ -36,10 +36,10 @@ public interface Devices {
    * Like {@link #openWritable}, but exclusively. Used for everything that Backstay writes to,
    * except files that it has just created.
    *
-   * @param caching whether to use the page cache; then the alignment is 1
-   * @throws InUseException also if another process has opened it for writing or has locked it, or
-   *     if it is already open in this way. Other programs can see the lock; QEMU refuses such a
-   *     file
+   * @param caching whether to use the page cache; if so, the alignment is 1
+   * @throws InUseException also if another process has the file locked or open for writing, or if
+   *     this method has already opened it. Other programs can see the lock; QEMU refuses to open a
+   *     locked file
    */
   BlockDevice openAlone(String path, Caching caching) throws IOException;
 
@@ -47,8 +47,8 @@ public interface Devices {
    * Like {@link #openAlone(String, Caching)}, but only for the file or device that {@link #examine}
    * found.
    *
-   * @param identity of {@link DeviceFacts}
-   * @throws UnusablePathException if the path now leads to something else
+   * @param identity as reported in {@link DeviceFacts}
+   * @throws UnusablePathException if the path now refers to something else
    */
   BlockDevice openAlone(String path, String identity, Caching caching) throws IOException;
 
@@ -59,30 +59,30 @@ public interface Devices {
   }
 
   /**
-   * Makes a new sparse file of {@code sizeBytes} zeroes, with name and size durable. A file of
-   * length 0 that belongs to this user is extended. Anything else at the path is refused with
-   * FileAlreadyExistsException (rule U5).
+   * Creates a sparse, zero-filled file of {@code sizeBytes}, and makes its name and size durable.
+   * An existing empty file owned by this user is extended instead. Anything else at the path is
+   * refused with FileAlreadyExistsException (rule U5).
    */
   BlockDevice create(String path, long sizeBytes) throws IOException;
 
   /**
-   * Makes a frozen copy of the source, such as a reflink clone next to it. Empty if that is not
-   * possible. Closing the copy deletes it.
+   * Makes a frozen copy of the source, such as a reflink clone in the same directory. Empty if that
+   * is not possible. Closing the copy deletes it.
    */
   Optional<BlockDevice> freeze(String path) throws IOException;
 
   /**
-   * As {@link #freeze(String)}, at the same moment as the others of {@code together} where they
-   * belong to the same machine.
+   * Like {@link #freeze(String)}, but also freezes, at the same moment, any paths in {@code
+   * together} that belong to the same VM.
    *
-   * @param together paths of all sources that are backed up from here
-   * @throws CannotFreezeException if the source can only be read at one moment, and not now
+   * @param together paths of all sources that are backed up from this host
+   * @throws CannotFreezeException if the source needs a point-in-time view but cannot be frozen now
    */
   default Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
     return freeze(path).map(device -> () -> device);
   }
 
-  /** Until it is closed, programs that write to a volume have written what they had finished. */
+  /** Until closed, keeps a volume's writers quiesced, with all completed work flushed. */
   @FunctionalInterface
   interface Prepared extends AutoCloseable {
     @Override
@@ -90,56 +90,53 @@ public interface Devices {
   }
 
   /**
-   * Prepares the programs that write to a volume for the moment of a copy, if this machine's
-   * administrator has said how. The disks of virtual machines need this only while {@link
-   * #freeze(String, List)} runs, which does it.
+   * Before a volume is copied, quiesces the programs that write to it, if the administrator has
+   * configured hooks for this. VM disks are quiesced by {@link #freeze(String, List)} instead.
    *
-   * @throws CannotFreezeException if that fails
+   * @throws CannotFreezeException if quiescing fails
    */
   default Prepared prepare(String volume) throws IOException {
     return () -> {};
   }
 
-  /** The volume is gone: a later one with its name has nothing to {@link #prepare}. */
+  /** Removes a volume's {@link #prepare} hooks, so a new volume cannot inherit them by name. */
   default void forget(String volume) throws IOException {}
 
   /**
-   * Makes another file with the same content, which needs no disk space until one of them changes.
-   * It is durable when this returns.
+   * Clones a file. The clone uses no extra disk space until either file changes, and is durable on
+   * return.
    *
-   * @return false if the file system does not support this; then there is no new file
+   * @return false if the file system does not support cloning, in which case no file is created
    * @throws FileAlreadyExistsException if the name is already used
    */
   boolean cloneAs(String from, String to) throws IOException;
 
   /**
-   * Evidence of writes to the source. Two equal stamps prove that nothing was written in between,
-   * two different ones that something was. {@link ChangeStamp#UNKNOWN} proves nothing (rule L10).
+   * Evidence of writes to the source. Two equal stamps prove that nothing was written in between;
+   * different stamps prove that something was. {@link ChangeStamp#UNKNOWN} proves nothing (rule
+   * L10).
    */
   ChangeStamp changeStamp(String path) throws IOException;
 
   /**
-   * Prefix of the identity of a file whose time of creation is not known. A file in another file
-   * system may have the same identity.
+   * Identity prefix for a file whose creation time is unknown. Files on different file systems may
+   * have the same identity.
    */
   String INODE_ONLY = "inode ";
 
-  /**
-   * How the identity of a virtual machine's disk begins. It names the machine and the disk, so what
-   * is on the disk is not asked.
-   */
+  /** Prefix of a VM disk's identity. The rest names the VM and disk; content is not examined. */
   String DISK_OF_VM = "disk of VM ";
 
   /**
    * The identity of a file or block device, independent of its path and content: inode and time of
-   * creation, serial number, or uuid. It stays the same after a restart of the machine. Empty if
-   * there is none. See {@link SourceIdentity}.
+   * creation, serial number, or uuid. It is stable across reboots. Empty if there is none. See
+   * {@link SourceIdentity}.
    *
    * @throws NoSuchFileException if nothing is there
    */
   String deviceIdentity(String path) throws IOException;
 
-  /** The files and devices behind a path, which may also be a directory, or not exist yet. */
+  /** The files and devices behind a path. The path may be a directory, or may not exist yet. */
   DeviceStack stack(String path) throws IOException;
 
   /**
@@ -160,16 +157,13 @@ public interface Devices {
   long fileSystemBytes(String path) throws IOException;
 
   /**
-   * The space for a new file at that path.
+   * The space available for a new file at the given path.
    *
    * @throws NoSuchFileException if the directory does not exist
    */
   long freeBytes(String path) throws IOException;
 
-  /**
-   * Allocates zeroed memory that is never freed, and that is suited to direct IO with these
-   * devices.
-   */
+  /** Allocates zeroed memory that is never freed and is suited to direct IO with these devices. */
   default ByteBuffer memory(int bytes) {
     return BufferPool.aligned(bytes);
   }

@@ -7,11 +7,11 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * A directory with Backstay's own files, as an interface with an implementation in memory for
- * tests. Names are plain file names: no slash, no leading dot, at most 200 characters.
+ * A directory of Backstay's own files. Tests use an in-memory implementation. Names are plain file
+ * names: no slash, no leading dot, at most 200 characters.
  *
- * <p>Changes of names survive a crash of the process immediately, but a loss of power only after
- * {@link #sync()}.
+ * <p>Directory changes (create, rename, delete) always survive a process crash, but survive a power
+ * loss only after {@link #sync()}.
  */
 public interface Directory {
   int NAME_CHARACTERS_MAX = 200;
@@ -24,14 +24,11 @@ public interface Directory {
 
   /**
    * Returns a subdirectory, and creates it if necessary. Its name is durable only after {@link
-   * #sync()} of this one, even if files in it were synced.
+   * #sync()} on this directory, even if files in it were synced.
    */
   Directory child(String name) throws IOException;
 
-  /**
-   * The names of files and directories, sorted. Hidden ones (leading dot) do not belong to Backstay
-   * and are left out.
-   */
+  /** Sorted file and directory names. Omits hidden ones (leading dot), which are not Backstay's. */
   List<String> list() throws IOException;
 
   /** Receives the names of a directory, one at a time. */
@@ -41,7 +38,7 @@ public interface Directory {
 
   /**
    * Visits the names that {@link #list} returns, in any order and without holding them in memory.
-   * Names that are created or deleted meanwhile may be visited or not.
+   * Names that are created or deleted meanwhile may or may not be visited.
    */
   default void scan(Visitor visitor) throws IOException {
     for (String name : list()) visitor.visit(name);
@@ -63,33 +60,31 @@ public interface Directory {
   }
 
   /**
-   * Opens a file for appending, and creates it if necessary. Neither its name nor its bytes are
-   * durable yet, and each needs its own sync.
+   * Opens a file for appending, and creates it if necessary. To make it durable, sync both the file
+   * and this directory.
    */
   AppendFile append(String name) throws IOException;
 
   /**
-   * Makes a new sparse file of zeroes. It replaces an existing file with that name, which stays
-   * usable where it is open. The size is durable when this returns, the name only after {@link
+   * Creates a sparse, zero-filled file. Replaces any existing file with that name; open handles to
+   * the old file stay usable. The size is durable when this returns, the name only after {@link
    * #sync()}.
    */
   BlockDevice createDevice(String name, long sizeBytes) throws IOException;
 
-  /**
-   * Opens an existing file for reading and writing. Throws NoSuchFileException if it is missing.
-   */
+  /** Opens an existing file for reading and writing. Throws NoSuchFileException if missing. */
   BlockDevice openDevice(String name) throws IOException;
 
   /**
-   * Renames a file atomically, even if the power is lost meanwhile. Replaces an existing file with
-   * the new name. Throws NoSuchFileException if the file is missing, and FileAlreadyExistsException
-   * if the new name is that of a directory.
+   * Renames a file atomically, even across a power loss. Replaces any file that already has the new
+   * name. Throws NoSuchFileException if the file is missing, and FileAlreadyExistsException if the
+   * new name belongs to a directory.
    */
   void rename(String from, String to) throws IOException;
 
   /**
    * Deletes a file, or a directory with its content. Does nothing if there is no such name.
-   * Deleting a directory is not atomic: after a crash part of its content may still be there.
+   * Deleting a directory is not atomic: after a crash, part of its content may still be there.
    */
   void delete(String name) throws IOException;
 
@@ -102,34 +97,35 @@ public interface Directory {
   /** Total size of the disk, or of its quota, in bytes. */
   long totalBytes() throws IOException;
 
-  /** The inodes of the disk. Empty if its file system has no fixed number of them, like btrfs. */
+  /** The disk's inode counts. Empty if the file system has no fixed inode limit, such as btrfs. */
   Optional<Inodes> inodes() throws IOException;
 
   /**
-   * Checks the free space before large data are written: images, diffs, and changes of a writable
-   * export. Space that is reserved for metadata, deletion and restore is not available for them.
+   * Checks the free space before large writes: images, diffs, and changes to a writable export.
+   * These writes must not use the space reserved for metadata, deletion and restore.
    *
    * @param bytes number of bytes to be written
-   * @throws NoSpaceException if there are not enough bytes or inodes besides the reserve
+   * @throws NoSpaceException if there are not enough bytes or inodes outside the reserve
    */
   default void requireRoom(long bytes) throws IOException {}
 
   /**
-   * Names data that make room on a full disk. {@link #requireRoom} asks for them before it refuses.
+   * Registers a callback that frees space on a full disk. {@link #requireRoom} calls it before
+   * failing.
    *
-   * @param delete deletes some of them; returns false if none are left
+   * @param delete deletes some expendable data; returns false if none is left
    */
   default void whenFull(BooleanSupplier delete) {}
 
   /**
-   * The same directory, for files that finally free space, or that a read needs temporarily. On a
-   * full disk, they may use a part of the reserved space. Other large files may not.
+   * A view of this directory that lets even large files use part of the reserved space. Use it for
+   * files that ultimately free space, and for temporary files needed for reading.
    */
   default Directory relief() throws IOException {
     return this;
   }
 
-  /** Space for metadata: the free space and the reserve for it. */
+  /** Space available for metadata: the free space plus the metadata reserve. */
   default long metadataBytes() throws IOException {
     return usableBytes();
   }
@@ -146,16 +142,16 @@ public interface Directory {
         || name.indexOf('/') >= 0
         || name.indexOf('\0') >= 0) {
       throw new IllegalArgumentException(
-          "'%s' is not a file name: 1 to %d characters, no slash, no leading dot"
+          "'%s' is not a valid file name: use 1 to %d characters, with no slash and no leading dot"
               .formatted(name, NAME_CHARACTERS_MAX));
     }
     return name;
   }
 
   /**
-   * Replaces a small file atomically: after any crash, either the old or the new content is there,
-   * complete. Writes a temporary file, syncs it, renames it and syncs the directory. The new
-   * content is durable when this returns.
+   * Replaces a small file atomically: after any crash, the file has either the complete old content
+   * or the complete new content. Writes a temporary file, syncs it, renames it and syncs the
+   * directory. The new content is durable when this returns.
    */
   default void publish(String name, byte[] content) throws IOException {
     String temporary = name + ".tmp";

@@ -11,7 +11,7 @@ import java.util.Optional;
  * Checks whether a block device is empty, so that it may be overwritten without asking (rule K6).
  * Empty means that its first and last MiB are zero, and that it has no signature of a file system,
  * volume manager, swap area, encrypted container or partition table. Most signatures are within the
- * first MiB. The others are searched at their positions.
+ * first MiB. The others are checked at their known offsets.
  */
 public final class Emptiness {
   /** Number of bytes that are examined at each end of the device. */
@@ -22,16 +22,13 @@ public final class Emptiness {
       return new Signature(meaning, offset, magic.getBytes(ISO_8859_1));
     }
 
-    /** Its position on a device of that size. Negative offsets count from the end. */
+    /** The signature's position on the device. Negative offsets count from the end. */
     long position(long deviceBytes) {
       return offset < 0 ? deviceBytes + offset : offset;
     }
   }
 
-  /**
-   * The more specific ones come first, because an ext4 file system may follow an obsolete partition
-   * table.
-   */
+  /** More specific signatures come first, because ext4 may coexist with a stale partition table. */
   private static final List<Signature> SIGNATURES =
       List.of(
           Signature.of("a LUKS container", 0, "LUKS\u00ba\u00be"),
@@ -63,16 +60,16 @@ public final class Emptiness {
 
   private Emptiness() {}
 
-  /** Empty for an empty device; otherwise a description of the data, for people. */
+  /** Describes the data on the device in human-readable form; empty if the device is empty. */
   public static Optional<String> whatIsOn(BlockDevice device) throws IOException {
     for (Signature signature : SIGNATURES) {
       if (carries(device, signature)) return Optional.of(signature.meaning());
     }
     long size = device.sizeBytes();
     if (!zero(device, 0, Math.min(ZERO_BYTES, size)))
-      return Optional.of("bytes other than zero in its first MiB");
+      return Optional.of("non-zero bytes in its first MiB");
     long last = Math.max(0, size - ZERO_BYTES);
-    if (!zero(device, last, size)) return Optional.of("bytes other than zero in its last MiB");
+    if (!zero(device, last, size)) return Optional.of("non-zero bytes in its last MiB");
     return Optional.empty();
   }
 
@@ -88,7 +85,6 @@ public final class Emptiness {
     return bytes.mismatch(ByteBuffer.allocate(bytes.remaining())) < 0;
   }
 
-  /** Reads a range that need not be aligned. */
   private static ByteBuffer read(BlockDevice device, long from, long to) throws IOException {
     long alignedFrom = from & -BufferPool.ALIGNMENT_BYTES;
     long alignedTo =

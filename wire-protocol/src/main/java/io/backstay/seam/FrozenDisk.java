@@ -4,60 +4,60 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
 
-/** A disk as it was at one moment, while others write to it. */
+/** A point-in-time view of a disk that is still being written to. */
 @FunctionalInterface
 public interface FrozenDisk {
   /**
    * @param stamp equal for all disks that were frozen together, and different for any other moment.
-   *     A backup that was interrupted continues only with the same one
+   *     An interrupted backup resumes only with the same stamp
    */
   record Moment(ChangeStamp stamp, Instant time) {}
 
-  /** Where something may have changed since an earlier moment. */
+  /** The areas that may have changed since an earlier moment. */
   @FunctionalInterface
   interface Changes {
     /**
-     * First byte at or after {@code offset} that may have changed, or one a little before it; the
-     * size of the disk if none has.
+     * The first position at or after {@code offset} that may have changed; the result may be
+     * slightly too low. Returns the size of the disk if there are no more changes.
      */
     long next(long offset);
   }
 
-  /** Shows this moment; to be closed after each read of it. */
+  /** The disk as of this moment. Close the device after each read pass. */
   BlockDevice device();
 
-  /** Empty where nobody can come back to it when the device is closed. */
+  /** Empty if this moment cannot be reopened once the device is closed. */
   default Optional<Moment> moment() {
     return Optional.empty();
   }
 
-  /** What is known of the files on it: whether programs had written all that they had finished. */
+  /** Whether programs had flushed all completed work to the disk's files, as far as is known. */
   enum Consistency {
     UNKNOWN,
     AS_AFTER_A_CRASH,
     COMPLETE,
-    /** Another machine may have written while it was read, and nobody here would know. */
+    /** Another host may have written to the disk during the read without being detected. */
     MAY_BE_MIXED
   }
 
   /**
-   * To be asked when everything was read.
+   * Call after everything has been read.
    *
-   * @throws IOException where the disk does not show the moment any more; then all that was read is
-   *     worthless
+   * @throws IOException if the disk no longer shows the frozen moment, in which case all data that
+   *     was read is invalid
    */
   default Consistency consistency() throws IOException {
     return Consistency.UNKNOWN;
   }
 
-  /** Empty if that is not known for certain: then everything is compared. */
+  /** The changes since an earlier moment. Empty if unknown, in which case all data is compared. */
   default Optional<Changes> since(ChangeStamp earlier) {
     return Optional.empty();
   }
 
-  /** This moment is a point now, and its disk is not read again. */
+  /** Called when this moment has become a restore point. The frozen disk is not read again. */
   default void committed() {}
 
-  /** No point is made of this moment. */
+  /** Called when no point will be made from this moment. */
   default void abandoned() {}
 }

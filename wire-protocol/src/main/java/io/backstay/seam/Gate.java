@@ -3,16 +3,13 @@ package io.backstay.seam;
 import java.time.Duration;
 
 /**
- * Lets a thread wait for an event, with a time limit: {@link #await} waits until another thread
- * calls {@link #open()}. Opening twice is the same as once.
+ * Lets a thread wait for an event, with a timeout: {@link #await} waits until another thread calls
+ * {@link #open()}. Opening an open gate has no effect.
  */
 public interface Gate {
-  /** Lets one present or future {@link #await} continue. */
+  /** Lets one current or future {@link #await} return. */
   void open();
 
-  /**
-   * Waits until the gate is opened or the duration has passed, and closes it again. True if it was
-   * open.
-   */
+  /** Waits at most this long for the gate to open, then closes it. Returns true if it opened. */
   boolean await(Duration atMost) throws InterruptedException;
 }

@@ -2,9 +2,9 @@ package io.backstay.seam;
 
 import java.util.concurrent.locks.ReentrantLock;
 
-/** A lock that is held during a block: {@code try (var _ = lock.hold())}. */
+/** A lock that is held for the duration of a block: {@code try (var _ = lock.hold())}. */
 public final class Guard extends ReentrantLock {
-  /** Releases the lock. Call it in the thread that has the lock. */
+  /** Releases the lock when closed. Close it in the thread that holds the lock. */
   public interface Hold extends AutoCloseable {
     @Override
     void close();

@@ -3,8 +3,8 @@ package io.backstay.seam;
 import java.io.IOException;
 
 /**
- * The disk or its quota is full. Trying again does not help until somebody frees space. The
- * operation may have been partly done.
+ * The disk or its quota is full. Retrying does not help until space is freed. The operation may
+ * have partly completed.
  */
 public final class NoSpaceException extends IOException {
   private static final long serialVersionUID = 1L;

@@ -4,9 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.random.RandomGenerator;
 
-/**
- * A {@link Time} that delegates to another one, except for the methods that a subclass overrides.
- */
+/** A {@link Time} that delegates to another one, except for methods that a subclass overrides. */
 public abstract class OtherTime implements Time {
   protected final Time time;
 

@@ -5,36 +5,36 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Memory that survives a crash of the process, but not a loss of power: a mapped file in a tmpfs.
- * It is all zero when it is created.
+ * Memory that survives a process crash, but not a power loss: a mapped file in a tmpfs. It is all
+ * zero when it is created.
  *
- * <p>All threads may use it, but must coordinate writes to the same bytes. If the process dies, its
- * writes stay in their order: a {@link #set} is visible only if all earlier writes of its thread
- * are.
+ * <p>All threads may use it, but must coordinate writes to the same bytes. Write order is preserved
+ * if the process crashes: if a {@link #set} is visible, so are all earlier writes by the same
+ * thread.
  */
 public interface SharedMemory extends Closeable {
-  /** Its size: a multiple of 4096, at most 2^31 - 4096. */
+  /** The size, which is a multiple of 4096 and at most 2^31 - 4096. */
   int sizeBytes();
 
   /** Copies the buffer's bytes from its position to its limit. Does not change the buffer. */
   void put(int at, ByteBuffer from);
 
   /**
-   * A direct little-endian buffer on the same memory, aligned like {@code at}. Use it only for
-   * reading, and write with {@link #put} and {@link #set}.
+   * A direct little-endian buffer over the same memory, with the same alignment as {@code at}. Use
+   * it only for reading, and write with {@link #put} and {@link #set}.
    */
   ByteBuffer slice(int at, int lengthBytes);
 
   /**
-   * Reads a long at a multiple of 8. Afterwards, everything that was written before its {@link
-   * #set} is visible.
+   * Reads a long at an 8-byte-aligned offset. All writes before the matching {@link #set} are then
+   * visible.
    */
   long get(int at);
 
-  /** Writes a long at a multiple of 8, after all earlier writes of this thread. */
+  /** Writes a long at an 8-byte-aligned offset, ordered after this thread's earlier writes. */
   void set(int at, long value);
 
-  /** The memory stays. After this, neither this object nor a slice of it may be used. */
+  /** Does not delete the memory. Afterwards, neither this object nor its slices may be used. */
   @Override
   void close() throws IOException;
 }

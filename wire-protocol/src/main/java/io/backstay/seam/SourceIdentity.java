@@ -8,18 +8,18 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Identifies the source of a volume independently of its path, to detect another disk at the same
- * path (rule K10).
+ * Identifies the source of a volume independently of its path, to detect a different disk at the
+ * same path (rule K10).
  *
  * @param device identity of the file or device itself, from {@link Devices#deviceIdentity}: inode,
  *     serial number or uuid; empty if it has none
- * @param content uuid of the file system, partition table or container on it, from {@link
+ * @param content uuid of the file system, partition table or container on the device, from {@link
  *     ContentIdentity}; empty if there is none
  */
 public record SourceIdentity(String device, String content) {
   public static final SourceIdentity UNKNOWN = new SourceIdentity("", "");
 
-  /** The number is in nanoseconds since 1970, as in existing records. */
+  /** The creation time is in nanoseconds since 1970, to match existing records. */
   private static final Pattern FILE = Pattern.compile("file (\\d+) made at (\\d{1,19})");
 
   public SourceIdentity {
@@ -38,14 +38,13 @@ public record SourceIdentity(String device, String content) {
   }
 
   /**
-   * Whether the source is at the path. This is so for the same device, even with a new file system.
-   * It is also so for the same file system on another device, because that is a copy or snapshot of
-   * the source, as many people make them each night for a backup. A source without any identity
-   * cannot be recognised.
+   * Whether the path refers to this source. True for the same device, even with a new file system.
+   * Also true for the same file system on another device, which must be a copy of the source, such
+   * as a nightly snapshot. A source without any identity cannot be recognised.
    */
   public boolean isAt(Devices devices, String path) throws IOException {
     String found = devices.deviceIdentity(path);
-    // Then the content need not be read.
+
     if (!device.isEmpty() && device.equals(found)) return true;
     return isSame(of(devices, path, found));
   }
@@ -57,10 +56,7 @@ public record SourceIdentity(String device, String content) {
     return device.isEmpty() || found.device.isEmpty();
   }
 
-  /**
-   * Whether exactly this device is at the path. Used for devices that are written, because a copy
-   * would be the wrong one.
-   */
+  /** Whether the path refers to this exact device. A copy is not acceptable as a write target. */
   public boolean isDeviceAt(Devices devices, String path) throws IOException {
     String found = devices.deviceIdentity(path);
     if (!device.isEmpty() && !found.isEmpty()) return device.equals(found);
@@ -78,28 +74,28 @@ public record SourceIdentity(String device, String content) {
     }
   }
 
-  /** Whether it is known to be a file, and not a block device. */
+  /** Whether the source is known to be a file rather than a block device. */
   @JsonIgnore
   public boolean isFile() {
     return device.startsWith("file ") || device.startsWith(Devices.INODE_ONLY);
   }
 
-  /** Whether the volume follows by itself when its source has grown. */
+  /** Whether the volume grows automatically when its source grows. */
   public boolean mayGrow() {
     return isFile() || machine().isPresent();
   }
 
-  /** Equal for all disks of one virtual machine; empty for everything else. */
+  /** Identifies the VM that owns this disk; empty if the source is not a VM disk. */
   public Optional<String> machine() {
     return device.startsWith(Devices.DISK_OF_VM)
         ? Optional.of(device.substring(0, device.lastIndexOf(':')))
         : Optional.empty();
   }
 
-  /** For people. */
+  /** Human-readable text. */
   @Override
   public String toString() {
-    if (device.isEmpty() && content.isEmpty()) return "nothing to know it by";
+    if (device.isEmpty() && content.isEmpty()) return "no identifying information";
     if (content.isEmpty()) return deviceInWords();
     return device.isEmpty() ? content : deviceInWords() + ", " + content;
   }
@@ -107,7 +103,7 @@ public record SourceIdentity(String device, String content) {
   private String deviceInWords() {
     return FILE.matcher(device)
         .replaceAll(file ->
-            "the file with inode %s that was made at %s"
+            "the file with inode %s, created at %s"
                 .formatted(file.group(1), Instant.EPOCH.plusNanos(Long.parseLong(file.group(2)))));
   }
 }

@@ -9,17 +9,16 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
-/** The real {@link Time}. */
 enum SystemTime implements Time {
   INSTANCE;
 
   /**
-   * Random numbers from the system. If a machine continues from a copy of its memory, a generator
-   * in memory would return the same numbers again (rule P3).
+   * Random numbers come from the operating system, because an in-memory generator would repeat its
+   * output when a VM resumes from a memory snapshot (rule P3).
    */
   private static final RandomGenerator RANDOM = new SecureRandom();
 
-  /** Further tasks wait for a free thread. Disks are fastest with many reads at once. */
+  /** Maximum number of threads; further tasks wait. Disks are fastest with many parallel reads. */
   private static final int OFFLOADED_MAX = 64;
 
   private static final int IDLE_SECONDS = 10;

@@ -5,9 +5,9 @@ import java.time.Instant;
 import java.util.random.RandomGenerator;
 
 /**
- * Clock, sleep, timed waits, random numbers and the start of threads. Main code uses only these, so
- * that a simulator can control them. Waits without a time limit (locks, conditions, queues of
- * java.util.concurrent, join) do not need this interface.
+ * Clock, sleep, timed waits, random numbers and thread creation. Production code gets all of these
+ * from this interface, so that a simulator can control them. Waits without a timeout (locks,
+ * conditions, queues of java.util.concurrent, join) do not need this interface.
  */
 public interface Time {
   /** The wall clock, UTC. It may jump. */
@@ -21,33 +21,30 @@ public interface Time {
   /** Creates a closed gate. */
   Gate gate();
 
-  /**
-   * Starts a virtual thread. If the body throws an exception, the implementation logs it, and only
-   * that thread ends.
-   */
+  /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
   Thread fork(String name, Runnable body);
 
   /**
-   * Like {@link #fork}, but starts a platform thread. For a few threads that are mostly in blocking
-   * system calls and must wake up quickly.
+   * Like {@link #fork}, but starts a platform thread. Use it for the few threads that spend most of
+   * their time in blocking system calls and must wake up quickly.
    */
   default Thread forkPlatform(String name, Runnable body) {
     return fork(name, body);
   }
 
   /**
-   * Runs a short task that waits for a disk on a shared platform thread. A virtual thread would
-   * have to hand its system call to such a thread anyway, which doubles the changes of thread. The
-   * number of threads is limited, so the task must not wait for another one.
+   * Runs a short, disk-bound task on a shared platform thread. A virtual thread would hand its
+   * system call to such a thread, doubling the context switches. The number of threads is limited,
+   * so the task must not wait for another such task.
    */
   default void offload(String name, Runnable task) {
     fork(name, task);
   }
 
-  /** Not for secrets. For many random bytes, use it only to seed another generator. */
+  /** Not for secrets. If you need many random bytes, use this only to seed another generator. */
   RandomGenerator random();
 
-  /** The real time of this machine, with virtual threads of the JDK. */
+  /** The host's real time, with the JDK's virtual threads. */
   static Time system() {
     return SystemTime.INSTANCE;
   }

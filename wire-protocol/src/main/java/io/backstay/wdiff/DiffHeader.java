@@ -16,19 +16,19 @@ import java.util.Objects;
  *    4     2  version, 2
  *    6     1  format: 0 sorted, 1 indexed
  *    7     9  reserved, 0
- *   16    16  uuid of the session whose log it was made of; all zero after a merge by walb's tool
+ *   16    16  uuid of the log session that the diff came from; all zero after a merge by walb's tool
  * </pre>
  *
- * <p>After it, a sorted wdiff has packs ({@link DiffPack}), an indexed one payloads and an index
- * ({@link IndexSuper}, {@link IndexRecord}).
+ * <p>After the header, a sorted wdiff contains packs ({@link DiffPack}), and an indexed wdiff
+ * contains payloads and an index ({@link IndexSuper}, {@link IndexRecord}).
  */
 public record DiffHeader(Format format, SessionUuid uuid) {
   public static final int SIZE_BYTES = 32;
   private static final int VERSION = 2;
 
-  /** The content after the header. The ordinal is the number in the file. */
+  /** The layout of the data after the header. The ordinal is the number stored in the file. */
   public enum Format {
-    /** Packs of records, sorted by address. This format is sent, and stored by archives. */
+    /** Packs of records, sorted by address. This format is used for transfers and in archives. */
     SORTED,
     /** Payloads in any order, followed by an index. Walb's proxies store this format. */
     INDEXED
@@ -49,7 +49,7 @@ public record DiffHeader(Format format, SessionUuid uuid) {
   }
 
   /**
-   * Reads the 32 bytes at the buffer's position, which does not move.
+   * Reads 32 bytes without advancing the buffer's position.
    *
    * @throws MalformedDiffException if a check fails; the message says which one
    */
@@ -57,17 +57,17 @@ public record DiffHeader(Format format, SessionUuid uuid) {
     ByteBuffer in = from.slice().order(ByteOrder.LITTLE_ENDIAN);
     if (in.remaining() < SIZE_BYTES)
       throw new MalformedDiffException(
-          "not a wdiff: its header has %d bytes, found %d".formatted(SIZE_BYTES, in.remaining()));
+          "not a wdiff: the header needs %d bytes, found %d".formatted(SIZE_BYTES, in.remaining()));
     int version = in.getShort(4) & 0xffff;
     int format = in.get(6) & 0xff;
     int left = WalbChecksum.of(in, 0, SIZE_BYTES, 0);
     if (left != 0)
       throw new MalformedDiffException(
-          "not a wdiff: checksum %08x, the first %d bytes ask for %08x"
+          "not a wdiff: checksum %08x, but the first %d bytes have checksum %08x"
               .formatted(in.getInt(0), SIZE_BYTES, in.getInt(0) + left));
     if (version != VERSION || format >= Format.values().length)
       throw new MalformedDiffException(
-          "not a wdiff of a known format: version %d, format %d; expected 2, and 0 or 1"
+          "unknown wdiff format: version %d, format %d; expected version 2, format 0 or 1"
               .formatted(version, format));
     return new DiffHeader(Format.values()[format], SessionUuid.read(in, 16));
   }

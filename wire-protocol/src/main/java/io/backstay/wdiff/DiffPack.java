@@ -24,10 +24,10 @@ import java.util.List;
  * </pre>
  *
  * <p>In a complete wdiff, every record begins at or after the end of the previous one. The last
- * pack has no records and flags 1.
+ * pack has no records, and its flags are 1.
  *
- * <p>The constructor checks that the records are in order, do not overlap, and that their payloads
- * fill the body.
+ * <p>The constructor checks that the records are in order and do not overlap, and that their
+ * payloads fill the body.
  */
 public record DiffPack(List<DiffRecord> records, int bodyBytes) {
   public static final int HEADER_BYTES = 4096;
@@ -40,7 +40,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     records = List.copyOf(records);
     if (records.size() > RECORDS_MAX)
       throw new IllegalArgumentException(
-          "%d records in a pack, at most %d fit".formatted(records.size(), RECORDS_MAX));
+          "a pack has %d records, but the limit is %d".formatted(records.size(), RECORDS_MAX));
     requireWhole(records, bodyBytes);
   }
 
@@ -51,18 +51,18 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
       DiffRecord record = records.get(i);
       if (record.offsetSectors() < end)
         throw new IllegalArgumentException(
-            "record %d is for sector %d, the one before it reaches to %d"
+            "record %d is for sector %d, but the previous one extends to %d"
                 .formatted(i, record.offsetSectors(), end));
       if (record.dataOffset() != bytes)
         throw new IllegalArgumentException(
-            "record %d has its payload at byte %d of the body, those before it end at %d"
+            "record %d has its payload at byte %d of the body, but the previous payloads end at %d"
                 .formatted(i, record.dataOffset(), bytes));
       end = record.endSectors();
       bytes += record.dataBytes();
     }
     if (bytes != bodyBytes || bytes > BODY_BYTES_MAX)
       throw new IllegalArgumentException(
-          "a body of %s bytes, its records add up to %d, at most %d are allowed"
+          "the body has %s bytes and its records add up to %d; the two must be equal and at most %d"
               .formatted(Integer.toUnsignedString(bodyBytes), bytes, BODY_BYTES_MAX));
   }
 
@@ -75,7 +75,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     record End() implements Reading {}
 
     /**
-     * An error.
+     * An invalid header.
      *
      * @param found the check that failed
      */
@@ -100,7 +100,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     out.putInt(0, WalbChecksum.of(out, 0, HEADER_BYTES, 0));
   }
 
-  /** Reads the 4096 bytes at the buffer's position, which does not move. */
+  /** Reads 4096 bytes without advancing the buffer's position. */
   public static Reading read(ByteBuffer from) {
     try {
       return readStrictly(from.slice(from.position(), HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN));
@@ -113,14 +113,13 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     int left = WalbChecksum.of(in, 0, HEADER_BYTES, 0);
     if (left != 0)
       throw new MalformedDiffException(
-          "a pack's header has checksum %08x, its content asks for %08x"
+          "pack header checksum mismatch: stored %08x, computed %08x"
               .formatted(in.getInt(0), in.getInt(0) + left));
     int count = in.getShort(4) & 0xffff;
     int flags = in.get(6) & 0xff;
     int bodyBytes = in.getInt(8);
     if (flags > END)
-      throw new MalformedDiffException(
-          "a pack has flags %02x, allowed are 0 and 1".formatted(flags));
+      throw new MalformedDiffException("a pack has flags %02x, expected 0 or 1".formatted(flags));
     if (flags == END && (count != 0 || bodyBytes != 0))
       throw new MalformedDiffException(
           "the last pack has %d records and a body of %s bytes, expected none"
@@ -128,7 +127,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
     if (flags == END) return new Reading.End();
     if (count > RECORDS_MAX)
       throw new MalformedDiffException(
-          "%d records in a pack, at most %d fit".formatted(count, RECORDS_MAX));
+          "a pack has %d records, but the limit is %d".formatted(count, RECORDS_MAX));
     return new Reading.Pack(read(in, count, bodyBytes));
   }
 
@@ -144,7 +143,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
       } catch (MalformedDiffException e) {
         throw new MalformedDiffException("record %d: %s".formatted(i, e.getMessage()));
       } catch (ArithmeticException e) {
-        throw new MalformedDiffException("payloads of more than 2 GiB up to record " + i);
+        throw new MalformedDiffException("the payloads exceed 2 GiB at record " + i);
       }
     }
     try {

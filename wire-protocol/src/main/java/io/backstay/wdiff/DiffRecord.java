@@ -6,8 +6,8 @@ import io.backstay.wlog.WalbChecksum;
 import java.nio.ByteBuffer;
 
 /**
- * One change in a sorted wdiff: address, length and position of its data. It takes 32 bytes in the
- * header of its pack.
+ * One change in a sorted wdiff: its address, its length, and the position of its data. A record
+ * takes 32 bytes in the header of its pack.
  *
  * <pre>
  *  off  size  field             normal                      all zero, discard
@@ -22,12 +22,12 @@ import java.nio.ByteBuffer;
  *   28     4  reserved          0
  * </pre>
  *
- * <p>A payload contains all data of one record, compressed separately. If compression does not make
- * it smaller, it is stored uncompressed. Both other kinds read as zeroes (rule L7).
+ * <p>A payload contains all data of one record, compressed separately. If compression does not
+ * help, the payload is stored uncompressed. All-zero and discard records read as zeroes (rule L7).
  *
  * @param offsetSectors position on the volume
- * @param dataOffset position of the payload in the pack's body; for a record without payload, that
- *     of the next one
+ * @param dataOffset position of the payload in the pack's body; for a record without payload, the
+ *     position of the next payload
  * @param dataBytes stored size of the payload
  * @param checksum {@link WalbChecksum} of the stored payload
  */
@@ -43,20 +43,19 @@ public record DiffRecord(
 
   public static final int SIZE_BYTES = 32;
 
-  /** Backstay splits longer writes, like walb: 1 MiB. */
+  /** Backstay splits writes longer than this (1 MiB), as walb does. */
   public static final int WRITTEN_SECTORS_MAX = 2048;
 
-  /** The longest payload that can be read: 32 MiB of data, which is the longest write in a log. */
+  /** The longest readable payload: 32 MiB of data, the same as the longest write in a log. */
   public static final int PAYLOAD_SECTORS_MAX = 65536;
 
   private static final long VOLUME_SECTORS_MAX = Long.MAX_VALUE / LogLayout.SECTOR_BYTES;
 
-  /** The kind of change. */
   public enum Kind {
     NORMAL(0),
     /** Zeroes were written. */
     ALLZERO(2),
-    /** The range was discarded, and reads as zeroes since then. */
+    /** The range was discarded and now reads as zeroes. */
     DISCARD(4);
 
     private final int flags;
@@ -71,7 +70,7 @@ public record DiffRecord(
 
     static Kind ofFlags(int flags) throws MalformedDiffException {
       for (Kind kind : values()) if (kind.flags == flags) return kind;
-      throw new MalformedDiffException("flags %02x, allowed are 0, 2 and 4".formatted(flags));
+      throw new MalformedDiffException("flags %02x, expected 0, 2 or 4".formatted(flags));
     }
   }
 
@@ -86,7 +85,6 @@ public record DiffRecord(
     return new DiffRecord(offsetSectors, sectors, kind, Compression.Type.NONE, dataOffset, 0, 0);
   }
 
-  /** The error of a record that is invalid by itself; null if it is valid. */
   private static String fault(
       long offsetSectors,
       int sectors,
@@ -95,13 +93,13 @@ public record DiffRecord(
       int dataBytes,
       int checksum) {
     if (sectors < 1 || (kind == Kind.NORMAL && sectors > PAYLOAD_SECTORS_MAX))
-      return "a %s record of %s sectors, allowed are 1 to %d"
+      return "a %s record of %s sectors, expected 1 to %d"
           .formatted(
               kind,
               Integer.toUnsignedString(sectors),
               kind == Kind.NORMAL ? PAYLOAD_SECTORS_MAX : Integer.MAX_VALUE);
     if (offsetSectors < 0 || offsetSectors > VOLUME_SECTORS_MAX - sectors)
-      return "a record of %d sectors at sector %s: no volume is as large"
+      return "a record of %d sectors at sector %s: no volume is that large"
           .formatted(sectors, Long.toUnsignedString(offsetSectors));
     if (kind != Kind.NORMAL)
       return compression == Compression.Type.NONE && dataBytes == 0 && checksum == 0
@@ -113,32 +111,31 @@ public record DiffRecord(
         compression == Compression.Type.NONE ? dataBytes == raw : dataBytes >= 1 && dataBytes < raw;
     return fits
         ? null
-        : "a payload of %s bytes with compression %s for %d sectors"
+        : "a payload of %s bytes with compression %s is not valid for %d sectors"
             .formatted(Integer.toUnsignedString(dataBytes), compression, sectors);
   }
 
-  /** The first sector after it. */
+  /** The first sector after this record. */
   public long endSectors() {
     return offsetSectors + sectors;
   }
 
-  /** Size of its unpacked payload; 0 unless it is a normal record. */
+  /** Size of the uncompressed payload; 0 unless this is a normal record. */
   public int rawBytes() {
     return kind == Kind.NORMAL ? sectors * LogLayout.SECTOR_BYTES : 0;
   }
 
-  /** Whether the buffer's bytes, from position to limit, are its stored payload. */
+  /** Whether the buffer's remaining bytes match this record's stored payload. */
   public boolean matches(ByteBuffer stored) {
     return stored.remaining() == dataBytes && WalbChecksum.of(stored, 0) == checksum;
   }
 
-  /** The same record with another position of its payload. */
+  /** A copy of this record with a different payload position. */
   public DiffRecord at(int newDataOffset) {
     return new DiffRecord(
         offsetSectors, sectors, kind, compression, newDataOffset, dataBytes, checksum);
   }
 
-  /** Writes 32 bytes at an absolute index of a little-endian buffer. */
   void write(ByteBuffer out, int at) {
     out.putLong(at, offsetSectors).putInt(at + 8, sectors);
     out.put(at + 12, (byte) kind.flags).put(at + 13, (byte) compression.ordinal());
@@ -149,7 +146,7 @@ public record DiffRecord(
   /**
    * Reads 32 bytes at an absolute index of a little-endian buffer.
    *
-   * @param dataOffset the correct position of its payload; also for a record without payload
+   * @param dataOffset the expected payload position; required even if the record has no payload
    */
   static DiffRecord read(ByteBuffer in, int at, int dataOffset) throws MalformedDiffException {
     long offsetSectors = in.getLong(at);
@@ -160,21 +157,20 @@ public record DiffRecord(
     int checksum = in.getInt(at + 24);
     String fault = fault(offsetSectors, sectors, kind, compression, dataBytes, checksum);
     if (fault != null) throw new MalformedDiffException(fault);
-    // For a record without payload, walb stores any value here.
+    // For a record without payload, walb stores an arbitrary value here.
     if (kind == Kind.NORMAL && in.getInt(at + 16) != dataOffset)
       throw new MalformedDiffException(
-          "a payload at byte %s of the body, those before it end at %d"
+          "a payload at byte %s of the body, but the previous payloads end at %d"
               .formatted(Integer.toUnsignedString(in.getInt(at + 16)), dataOffset));
     return new DiffRecord(
         offsetSectors, sectors, kind, compression, dataOffset, dataBytes, checksum);
   }
 
-  /** The compression of that number. */
   static Compression.Type compression(byte number) throws MalformedDiffException {
     int index = number & 0xff;
     if (index < COMPRESSIONS.length) return COMPRESSIONS[index];
     throw new MalformedDiffException(
-        "compression %d, allowed are 0 to %d".formatted(index, COMPRESSIONS.length - 1));
+        "compression %d, expected 0 to %d".formatted(index, COMPRESSIONS.length - 1));
   }
 
   @Override

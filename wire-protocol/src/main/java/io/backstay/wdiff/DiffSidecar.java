@@ -11,6 +11,7 @@ import io.backstay.model.Session;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Payload;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -23,7 +24,7 @@ import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
- * Additional data about a wdiff for which walb's format has no room. They are in a file next to it
+ * Metadata about a wdiff that walb's format cannot hold. It is stored in a file next to the wdiff
  * (rule X3): {@code SESSION-GIDS.side}, such as {@code 3-10-11.side}. Integers are little-endian.
  *
  * <pre>
@@ -35,29 +36,31 @@ import java.util.zip.CRC32C;
  *   20     n  body: this record as CBOR
  * </pre>
  *
- * <p>The file contains all of this twice, one copy after the other. The second copy is used if the
+ * <p>The file contains two consecutive copies of this structure. The second copy is used if the
  * first one is damaged.
  *
- * <p>The sidecar is durable before the wdiff gets its name. Only the wdiff's name says if the diff
- * may be merged.
+ * <p>The sidecar is made durable before the wdiff gets its final name. Whether the diff may be
+ * merged is recorded only in that name.
  *
- * @param session of the log that the diff was made of (rule M2)
- * @param from state at which the diff begins; for a diff from a log, it is clean and has the gid of
+ * @param session the log session that the diff came from (rule M2)
+ * @param from state at which the diff begins; for a diff from a log, a clean state with the gid of
  *     {@code begin}
- * @param begin the cut at which it begins
+ * @param begin the cut at which the diff begins
  * @param cuts the cuts after {@code begin} up to the end of the diff, in order; a merged diff lists
  *     only some of them
  * @param volumeBytes size of the volume at the diff's end (rule L9)
- * @param recordVersion version of the protection record when it was received (rule M3)
- * @param archives the archives for which it was made, according to that record
+ * @param recordVersion version of the protection record when the diff was received (rule M3)
+ * @param archives the archives for which the diff was made, according to that record
  * @param fileBytes size of the wdiff
  * @param packs first address of each pack of the wdiff, in sectors: 8 bytes each; none if there is
  *     a table
- * @param checksums CRC32C of each 64 KiB of the wdiff, or of its table if it has one: 4 bytes each
- * @param operation present for a compared diff: the operation that made it (rule K3)
+ * @param checksums CRC32C of each 64 KiB of the wdiff, or of the table if there is one: 4 bytes
+ *     each
+ * @param operation the operation that made the diff, if it was made by comparison (rule K3)
  * @param proof evidence that nobody wrote to the source while it was read (rule L10)
- * @param table present for a wdiff whose checksums are too many for a sidecar
+ * @param table present for a wdiff with too many checksums to fit in a sidecar
  */
+@RecordBuilder
 public record DiffSidecar(
     String volume,
     Session session,
@@ -83,8 +86,8 @@ public record DiffSidecar(
   private static final Pattern NAME = Pattern.compile("(\\d{1,9})-(\\d+(?:-\\d+){1,3})\\.side");
 
   /**
-   * The CRC32C of each 64 KiB of a wdiff, 4 bytes each. They follow the wdiff's end pack and some
-   * zeroes, where walb-tools does not read.
+   * The CRC32C of each 64 KiB of a wdiff, 4 bytes each. The table is stored after the wdiff's end
+   * pack and some zero padding, so walb-tools never reads it.
    *
    * @param at position of the table in the wdiff, a multiple of 64 KiB
    * @param packs number of packs in the wdiff
@@ -92,7 +95,8 @@ public record DiffSidecar(
   public record Table(long at, int packs) {
     public Table {
       if (at <= 0 || at % Payload.CHECKSUM_BLOCK != 0 || packs < 0)
-        throw new IllegalArgumentException("a table at byte %d for %d packs".formatted(at, packs));
+        throw new IllegalArgumentException(
+            "invalid table at byte %d for %d packs".formatted(at, packs));
     }
   }
 
@@ -138,14 +142,15 @@ public record DiffSidecar(
     cuts = List.copyOf(cuts);
     archives = List.copyOf(archives);
     if (cuts.isEmpty())
-      throw new IllegalArgumentException("a diff of %s without end".formatted(volume));
+      throw new IllegalArgumentException("a diff of %s has no end cut".formatted(volume));
     long tableAt = table.map(Table::at).orElse(0L);
     if (table.isPresent() && fileBytes != tableAt + Integer.BYTES * blocks(tableAt))
       throw new IllegalArgumentException(
-          "%s in a wdiff of %d bytes".formatted(table.get(), fileBytes));
+          "%s does not match a wdiff of %d bytes".formatted(table.get(), fileBytes));
     if (fileBytes < 0 || checksums.size() != Integer.BYTES * blocks(fileBytes - tableAt))
       throw new IllegalArgumentException(
-          "%d bytes of checksums for a wdiff of %d".formatted(checksums.size(), fileBytes));
+          "%d bytes of checksums do not match a wdiff of %d bytes"
+              .formatted(checksums.size(), fileBytes));
     requireOrder(begin, cuts);
   }
 
@@ -168,9 +173,9 @@ public record DiffSidecar(
   /**
    * Whether the diff begins at this cut, ends at it or passes through it.
    *
-   * <p>A merged diff lists only some of its cuts. A cut that it does not list counts as its own if
-   * it fits between the listed ones in the log and in time. A storage that was rolled back makes
-   * the same gids again at a later time, so its cuts do not fit.
+   * <p>A merged diff lists only some of its cuts. An unlisted cut counts as part of the diff if it
+   * fits between the listed ones in both log position and time. After a rollback, a storage server
+   * reissues the same gids at a later time, so its cuts do not fit.
    */
   public boolean has(Cut cut) {
     Cut before = begin;
@@ -188,55 +193,41 @@ public record DiffSidecar(
         && !earlier.steady().isAfter(later.steady());
   }
 
-  /** The same wdiff, but beginning at a cut that it {@link #has}, and that is not the last one. */
+  /** The part of this wdiff after {@code cut}, which may be any of its cuts except the last. */
   public DiffSidecar behind(Cut cut) {
-    return new DiffSidecar(
-        volume,
-        session,
-        Snap.clean(cut.gid()),
-        to,
-        cut,
-        cuts.stream().filter(later -> later.gid() > cut.gid()).toList(),
-        compared,
-        volumeBytes,
-        recordVersion,
-        archives,
-        fileBytes,
-        packs,
-        checksums,
-        operation,
-        proof,
-        table);
+    List<Cut> rest = cuts.stream().filter(later -> later.gid() > cut.gid()).toList();
+    return DiffSidecarBuilder.builder(this)
+        .from(Snap.clean(cut.gid()))
+        .begin(cut)
+        .cuts(rest)
+        .build();
   }
 
-  /** The cut at which it ends. */
+  /** The cut at which the diff ends. */
   public Cut end() {
     return cuts.getLast();
   }
 
   /**
-   * The diff, as its file name describes it.
+   * The diff that the wdiff's file name describes.
    *
-   * @param mergeable whether a merge may remove its beginning
+   * @param mergeable whether a merge may remove the diff's starting point
    */
   public Diff diff(boolean mergeable) {
     return new Diff(from, to, mergeable, compared, end().time());
   }
 
-  /** The name of the sidecar's file. It is unique for a volume. */
+  /** The sidecar's file name, unique within a volume. */
   public String fileName() {
     return name(session.number(), diff(true));
   }
 
-  /** The name of the sidecar for a diff of that session. */
+  /** The sidecar file name for a diff of the given session. */
   public static String name(int session, Diff diff) {
     return "%d-%s%s".formatted(session, diff.gids(), SUFFIX);
   }
 
-  /**
-   * The gids in a sidecar's name, in the format of {@link Diff#gids}; empty if it is not such a
-   * name.
-   */
+  /** The gids in a sidecar's name, formatted as in {@link Diff#gids}; empty for any other name. */
   public static Optional<String> gidsIn(String fileName) {
     Matcher name = NAME.matcher(fileName);
     return name.matches() ? Optional.of(name.group(2)) : Optional.empty();
@@ -247,7 +238,7 @@ public record DiffSidecar(
     return checksums.view().order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES * block);
   }
 
-  /** The position from which {@link #checksums} cover the wdiff. */
+  /** The offset in the wdiff where the part covered by {@link #checksums} starts. */
   public long tableAt() {
     return table.map(Table::at).orElse(0L);
   }
@@ -260,7 +251,7 @@ public record DiffSidecar(
     byte[] body = Cbor.write(this);
     if (body.length > BODY_BYTES_MAX)
       throw new IllegalArgumentException(
-          "the sidecar of %s would have %d bytes, at most %d"
+          "the sidecar of %s would have %d bytes; the limit is %d"
               .formatted(diff(true), body.length, BODY_BYTES_MAX));
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + body.length).order(ByteOrder.LITTLE_ENDIAN);
     out.putLong(MAGIC).putInt(VERSION).putInt(body.length);
@@ -268,7 +259,7 @@ public record DiffSidecar(
     return out.array();
   }
 
-  /** Encodes the content of the file. */
+  /** Encodes the file's content: two copies of this sidecar. */
   public byte[] encodeTwice() {
     byte[] once = encode();
     return ByteBuffer.allocate(2 * once.length).put(once).put(once).array();
@@ -293,7 +284,7 @@ public record DiffSidecar(
     }
   }
 
-  /** Perhaps only the first copy is left. */
+  /** Decodes a truncated file, in which only the first copy may be left. */
   private static Optional<DiffSidecar> cutOff(String name, byte[] bytes) {
     try {
       return Optional.of(decode(name, bytes));
@@ -304,20 +295,22 @@ public record DiffSidecar(
 
   /**
    * @param name file name, for error messages
-   * @throws IOException if it is not a sidecar, or a damaged one
+   * @throws IOException if the bytes are not a sidecar or are damaged
    */
   public static DiffSidecar decode(String name, byte[] bytes) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     if (bytes.length < HEADER_BYTES || in.getLong(0) != MAGIC)
-      throw damaged(name, "it is no sidecar of a wdiff");
+      throw damaged(name, "it is not a wdiff sidecar");
     if (in.getInt(8) != VERSION)
       throw damaged(
-          name, "its format version is %d, this release reads %d".formatted(in.getInt(8), VERSION));
+          name,
+          "its format version is %d, but this release reads version %d"
+              .formatted(in.getInt(8), VERSION));
     int length = in.getInt(12);
     if (length != bytes.length - HEADER_BYTES)
       throw damaged(
           name,
-          "its body has %d bytes, its header says %d"
+          "its body has %d bytes, but its header says %d"
               .formatted(bytes.length - HEADER_BYTES, length));
     if (in.getInt(16) != crc(in.slice(0, 16), in.slice(HEADER_BYTES, length)))
       throw damaged(name, "its checksum is wrong");
@@ -326,7 +319,7 @@ public record DiffSidecar(
     try {
       return Cbor.read(body, DiffSidecar.class);
     } catch (MalformedFrameException e) {
-      throw damaged(name, "its checksum is right, but " + e.getMessage());
+      throw damaged(name, "its checksum is valid, but " + e.getMessage());
     }
   }
 

@@ -28,7 +28,7 @@ import java.nio.ByteOrder;
  * </pre>
  *
  * @param offsetSectors position on the volume
- * @param data part of a payload with its data; {@link Shown#NOTHING} for zeroes
+ * @param data the part of a payload that holds this record's data; {@link Shown#NOTHING} for zeroes
  */
 public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data) {
   public static final int SIZE_BYTES = 48;
@@ -72,7 +72,7 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
         || data.fromSector() < 0
         || data.fromSector() > data.payloadSectors() - sectors)
       throw new IllegalArgumentException(
-          "%d sectors from sector %s of a payload of %d at byte %s"
+          "invalid record: %d sectors from sector %s of a payload of %d sectors at byte %s"
               .formatted(
                   sectors,
                   Integer.toUnsignedString(data.fromSector()),
@@ -80,7 +80,7 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
                   Long.toUnsignedString(data.fileOffset())));
   }
 
-  /** The first sector after it. */
+  /** The first sector after this record. */
   public long endSectors() {
     return offsetSectors + sectors;
   }
@@ -97,7 +97,7 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
   }
 
   /**
-   * Reads the 48 bytes at the buffer's position, which does not move.
+   * Reads 48 bytes without advancing the buffer's position.
    *
    * @throws MalformedDiffException if a check fails; the message says which one
    */
@@ -106,13 +106,13 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, Shown data
     int left = WalbChecksum.of(in, 0, SIZE_BYTES, 0);
     if (left != 0)
       throw new MalformedDiffException(
-          "a record of the index has checksum %08x, its content asks for %08x"
+          "index record checksum mismatch: stored %08x, computed %08x"
               .formatted(in.getInt(OWN_CHECKSUM_AT), in.getInt(OWN_CHECKSUM_AT) + left));
     Kind kind = Kind.ofFlags(in.get(12) & 0xff);
     boolean empty = in.getInt(24) == 0 && in.getInt(32) == 0 && in.getInt(40) == 0;
     if (kind != Kind.NORMAL && !empty)
       throw new MalformedDiffException(
-          "a %s record for sector %d with a payload".formatted(kind, in.getLong(0)));
+          "a %s record for sector %d must not have a payload".formatted(kind, in.getLong(0)));
     Shown data =
         kind != Kind.NORMAL
             ? Shown.NOTHING

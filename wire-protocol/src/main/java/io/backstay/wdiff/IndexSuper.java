@@ -6,11 +6,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * The last 24 bytes of an indexed wdiff. They say where its index is.
+ * The last 24 bytes of an indexed wdiff. They locate the index.
  *
  * <pre>
  *   file header, 32 bytes ({@link DiffHeader})
- *   payloads, in the order in which they came; some may be shown by no record any more
+ *   payloads, in arrival order; some may no longer be referenced by any record
  *   0 .. 7 zero bytes, so that the index begins at a multiple of 8
  *   index: records of 48 bytes in order of their addresses ({@link IndexRecord})
  *   this:
@@ -18,12 +18,13 @@ import java.nio.ByteOrder;
  *  off  size  field
  *    0     8  offset of the index in the file, a multiple of 8
  *    8     4  number of records in the index
- *   12     4  number of writes, zeroes and discards that the index was made of
+ *   12     4  number of writes, zeroes and discards that the index was built from
  *   16     4  reserved, 0
  *   20     4  checksum of these 24 bytes, salt 0
  * </pre>
  *
- * @param ios number of writes, zeroes and discards that the writer got; not the number of payloads
+ * @param ios number of writes, zeroes and discards that the writer received; not the number of
+ *     payloads
  */
 public record IndexSuper(long indexOffset, int records, int ios) {
   public static final int SIZE_BYTES = 24;
@@ -31,7 +32,7 @@ public record IndexSuper(long indexOffset, int records, int ios) {
   public IndexSuper {
     if (indexOffset < DiffHeader.SIZE_BYTES || indexOffset % 8 != 0 || records < 0)
       throw new IllegalArgumentException(
-          "an index of %s records at byte %s"
+          "invalid index of %s records at byte %s"
               .formatted(Integer.toUnsignedString(records), Long.toUnsignedString(indexOffset)));
   }
 
@@ -43,7 +44,7 @@ public record IndexSuper(long indexOffset, int records, int ios) {
   }
 
   /**
-   * Reads the 24 bytes at the buffer's position, which does not move.
+   * Reads 24 bytes without advancing the buffer's position.
    *
    * @param fileBytes size of the file
    * @throws MalformedDiffException if a check fails; the message says which one
@@ -53,7 +54,7 @@ public record IndexSuper(long indexOffset, int records, int ios) {
     int left = WalbChecksum.of(in, 0, SIZE_BYTES, 0);
     if (left != 0)
       throw new MalformedDiffException(
-          "the last %d bytes have checksum %08x, they ask for %08x: truncated, or no indexed wdiff"
+          "checksum mismatch in the last %d bytes (stored %08x, computed %08x): the file is truncated or is not an indexed wdiff"
               .formatted(SIZE_BYTES, in.getInt(20), in.getInt(20) + left));
     IndexSuper found;
     try {

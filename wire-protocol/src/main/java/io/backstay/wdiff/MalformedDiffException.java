@@ -2,9 +2,7 @@ package io.backstay.wdiff;
 
 import java.io.IOException;
 
-/**
- * A wdiff is damaged or not a wdiff. The message says where, what was found and what was expected.
- */
+/** A damaged or invalid wdiff. The message gives the position and what was found and expected. */
 public final class MalformedDiffException extends IOException {
   private static final long serialVersionUID = 1L;
 

@@ -4,10 +4,10 @@ import io.backstay.model.CatalogMark;
 import java.util.Optional;
 
 /**
- * A server's relation to the catalog.
+ * Compares a server's copy of the catalog with the catalog itself.
  *
- * @param known state of the server's copy; for the catalog, its own state
- * @param other state of the catalog, if it does not continue {@code known}. Then this server keeps
- *     its copy, and servers in another history do not communicate with it (rule J3)
+ * @param known state of the server's copy; on the catalog server, the catalog's own state
+ * @param other the catalog's state, if it has diverged from {@code known}. The server then keeps
+ *     its copy, and does not communicate with servers that have a different history (rule J3)
  */
 public record CatalogFacts(CatalogMark known, Optional<CatalogMark> other) {}

@@ -17,11 +17,11 @@ import java.util.Optional;
  * All records of the catalog, and how recent they are.
  *
  * @param mark the state of the catalog
- * @param confirmed time at which the catalog itself sent these records; earlier if they come from
- *     the last durable copy
+ * @param confirmed when the catalog itself sent these records; in the past if they come from a
+ *     stored copy
  * @param signed the signed records by volume, to be sent to servers unchanged
- * @param paths that operators have permitted for volumes, signed (rule U2)
- * @param isCopy whether the catalog did not answer, so that these are its last known records
+ * @param paths the signed path permissions of the volumes (rule U2)
+ * @param isCopy true if the catalog did not respond and these are its last known records
  */
 public record CatalogView(
     CatalogMark mark,
@@ -34,8 +34,8 @@ public record CatalogView(
     List<Signed> paths,
     boolean isCopy) {
   /**
-   * The most volumes in one group. Every message and workflow history that grows with the number of
-   * volumes is sized for this many (rule G9).
+   * Maximum number of volumes in one group. Every message and workflow history that grows with the
+   * number of volumes is sized for this many (rule G9).
    */
   public static final int VOLUMES_MAX = 4000;
 
@@ -47,36 +47,25 @@ public record CatalogView(
     reservations = List.copyOf(reservations);
   }
 
-  /** The records from the catalog itself. */
-  public CatalogView(
-      CatalogMark mark,
-      String group,
-      Instant confirmed,
-      List<ServerRecord> servers,
-      Map<String, ProtectionRecord> volumes,
-      Map<String, Signed> signed,
-      List<Reservation> reservations) {
-    this(mark, group, confirmed, servers, volumes, signed, reservations, List.of(), false);
-  }
-
-  /** The same records, if the catalog no longer answers. */
+  /** These records, marked as a copy because the catalog is unreachable. */
   public CatalogView asCopy() {
     return new CatalogView(
         mark, group, confirmed, servers, volumes, signed, reservations, paths, true);
   }
 
   /**
-   * The refusal for a volume or server that is not in here. A copy may be older than the volume, so
-   * it does not prove that the volume does not exist. Then the refusal is {@code unreachable}.
+   * The refusal for a volume or server that is not in this view. A copy of the catalog may predate
+   * the volume, so it cannot prove that the volume does not exist. A copy therefore returns {@code
+   * unreachable}.
    *
-   * @param refusal used if the catalog itself has answered
+   * @param refusal used if the records came from the catalog itself
    */
   public Refusal absent(Refusal refusal) {
     if (!isCopy) return refusal;
     return Refusal.of(RefusalCode.UNREACHABLE, "the catalog cannot be reached")
         .attempted(refusal.attempted())
-        .found("%s in its copy of %s".formatted(refusal.message(), confirmed))
-        .next("see which servers answer: backstay status; then try again");
+        .found("%s, according to the catalog copy from %s".formatted(refusal.message(), confirmed))
+        .next("check the servers with 'backstay status', then try again");
   }
 
   public Optional<ServerRecord> server(String name) {

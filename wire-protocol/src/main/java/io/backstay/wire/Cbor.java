@@ -28,10 +28,10 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Values as CBOR on the wire and as JSON in files and outputs: records by field name, a sealed type
- * by the field {@code is} with the case's name in kebab case ({@code FullBackup} is {@code
- * full-backup}). Unknown fields are ignored and unknown commands arrive as {@link Command.Unknown}
- * (rule K7).
+ * Encodes values as CBOR on the wire and as JSON in files and outputs. Records are encoded by field
+ * name. A sealed type has a field {@code is} with the subtype's name in kebab case ({@code
+ * FullBackup} is {@code full-backup}). Unknown fields are ignored and unknown commands arrive as
+ * {@link Command.Unknown} (rule K7).
  */
 public final class Cbor {
   private static final ObjectMapper CBOR = configured(CBORMapper.builder());
@@ -39,11 +39,10 @@ public final class Cbor {
 
   private Cbor() {}
 
-  /** Adds the name of the case to sealed types. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
   private interface ByName {}
 
-  /** Like {@link ByName}, but cases of a newer release are read as unknown. */
+  /** Like {@link ByName}, but subtypes from a newer release are read as unknown. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is", defaultImpl = Command.Unknown.class)
   private interface CommandByName {}
 
@@ -91,25 +90,27 @@ public final class Cbor {
   }
 
   /**
-   * @throws MalformedFrameException if the bytes are not CBOR of such a value
+   * @throws MalformedFrameException if the bytes are not valid CBOR for this type
    */
   public static <T> T read(byte[] bytes, Class<T> type) throws MalformedFrameException {
     try {
       T value = CBOR.readValue(bytes, type);
       if (value == null)
-        throw new MalformedFrameException("a null instead of a " + type.getSimpleName());
+        throw new MalformedFrameException("got null instead of a " + type.getSimpleName());
       return value;
     } catch (MalformedFrameException e) {
       throw e;
     } catch (IOException | RuntimeException e) {
       throw new MalformedFrameException(
-          "%d bytes are not a %s: %s".formatted(bytes.length, type.getSimpleName(), reason(e)), e);
+          "cannot decode %d bytes as a %s: %s"
+              .formatted(bytes.length, type.getSimpleName(), reason(e)),
+          e);
     }
   }
 
   /**
-   * Reads the record of a volume that the catalog has signed. Does not check the signature: a
-   * server that acts on a record uses {@code io.backstay.authority} instead.
+   * Decodes a signed protection record. Does not check the signature: a server that acts on the
+   * record must use {@code io.backstay.authority} instead.
    */
   public static ProtectionRecord volume(Signed signed) throws MalformedFrameException {
     return read(signed.content().toArray(), ProtectionRecord.class);
@@ -121,12 +122,12 @@ public final class Cbor {
         : String.valueOf(e.getMessage());
   }
 
-  /** The JSON mapper with the same conventions, for metadata files and outputs. */
+  /** The JSON mapper for metadata files and outputs; uses the same conventions as CBOR. */
   public static ObjectMapper json() {
     return JSON;
   }
 
-  /** SHA-256 in hex of the CBOR of a value: equal inputs have equal hashes (rule K3). */
+  /** The hex SHA-256 of a value's CBOR encoding. Equal inputs have equal hashes (rule K3). */
   public static String hash(Object value) {
     try {
       MessageDigest digest = MessageDigest.getInstance("SHA-256");

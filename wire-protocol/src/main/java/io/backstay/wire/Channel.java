@@ -7,25 +7,25 @@ import java.util.Optional;
 
 /**
  * An authenticated connection that transfers frames in both directions, in order. One thread may
- * send and another one receive. A conversation is sequential code that uses a channel.
+ * send while another receives. A conversation is sequential code that uses a channel.
  */
 public interface Channel extends Closeable {
   /** The identity of the other end, from its certificate. */
   Peer peer();
 
-  /** The certificate that the other end showed. Empty in memory, where nobody needs one. */
+  /** The certificate that the peer presented. Empty for in-memory channels, which need none. */
   default Optional<X509Certificate> certificate() {
     return Optional.empty();
   }
 
-  /** Address of the other end, for people. */
+  /** Human-readable address of the other end. */
   default String remote() {
     return peer().name();
   }
 
   /**
-   * Sends one frame and takes ownership of its payload, which is released after it was sent, or if
-   * the channel is closed. Blocks while the peer does not read earlier frames (back-pressure).
+   * Sends one frame and takes ownership of its payload, which is released after sending or when the
+   * channel closes. Blocks while the peer is not reading earlier frames (back-pressure).
    *
    * @throws ChannelClosedException if the connection is closed; earlier frames may or may not have
    *     arrived
@@ -33,11 +33,10 @@ public interface Channel extends Closeable {
   void send(Frame frame) throws IOException, InterruptedException;
 
   /**
-   * Receives the next frame. The caller must close its payload. Waits without a time limit: if the
-   * peer is silent, the transport's keep-alive closes the channel.
+   * Receives the next frame. The caller must close its payload. Waits without a timeout: if the
+   * peer is unreachable, the transport's keep-alive closes the channel.
    *
-   * @throws ChannelClosedException if the connection is closed and all frames that arrived were
-   *     received
+   * @throws ChannelClosedException if the connection is closed and no buffered frames remain
    */
   Frame receive() throws IOException, InterruptedException;
 

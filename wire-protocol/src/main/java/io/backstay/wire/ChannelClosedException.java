@@ -3,8 +3,8 @@ package io.backstay.wire;
 import java.io.IOException;
 
 /**
- * The connection is closed: by the peer, because of an error, or because of a malformed frame. The
- * message contains the reason.
+ * The connection was closed by the peer, by an error, or because of a malformed frame. The message
+ * gives the reason.
  */
 public final class ChannelClosedException extends IOException {
   private static final long serialVersionUID = 1L;

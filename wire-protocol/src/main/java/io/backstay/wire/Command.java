@@ -20,22 +20,20 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
- * The requests that a server can get. Each is answered by one {@link Reply}. Long work runs as an
- * operation, whose progress is then asked for.
+ * The requests that a server accepts. Each is answered by one {@link Reply}. Long-running work runs
+ * as an operation, whose progress the caller polls.
  */
 public sealed interface Command {
 
-  /**
-   * A command from a newer release. It is answered with {@code unsupported}, and the connection
-   * stays open (rule K7).
-   */
+  /** An unknown, newer command. Refused as {@code unsupported} without disconnecting (rule K7). */
   record Unknown() implements Command {}
 
   // ---- every server
 
-  /** Commands to all servers with volumes. */
+  /** Commands accepted by every server that manages volumes. */
   sealed interface ForOperations extends Command {}
 
   /** Answered by {@link Reply.ServerFacts}. */
@@ -45,9 +43,8 @@ public sealed interface Command {
   record DescribeWorker() implements Command {}
 
   /**
-   * An operator has decided that this server, which is in another history of the group, should
-   * follow the catalog again. Its data of other histories are put aside (rule J4). Answered by
-   * {@link Reply.Done}.
+   * Tell a diverged server to rejoin the catalog's history, at an operator's request. The server's
+   * diverged data is quarantined (rule J4). Answered by {@link Reply.Done}.
    *
    * @param history the catalog's history
    */
@@ -58,16 +55,17 @@ public sealed interface Command {
   }
 
   /**
-   * Start the work as this operation, or attach to it, or answer with its result (rule K3).
-   * Answered by {@link Reply.Operation}.
+   * Start the work under this operation id. If the operation already exists, attach to it or return
+   * its result (rule K3). Answered by {@link Reply.Operation}.
    *
    * @param operation original run id + "/" + step
-   * @param epoch of the run's reservation; 0 for work that carries a hold instead (restore, verify)
-   * @param asker the run. If it was reset, an operation that was refused is started again
+   * @param epoch epoch of the run's reservation; 0 for work that takes a hold instead (restore,
+   *     verify)
+   * @param asker the calling run. If the run was reset, a refused operation is started again
    */
   record Start(String operation, String volume, long epoch, Work work, RequestingRun asker)
       implements ForOperations {
-    /** Separates the run id from the step in an operation id. */
+
     private static final char STEP = '/';
 
     /** The original run id at the beginning of an operation id. */
@@ -76,7 +74,7 @@ public sealed interface Command {
       return end < 0 ? operation : operation.substring(0, end);
     }
 
-    /** For a start without a run. */
+    /** Starts an operation that belongs to no run. */
     public Start(String operation, String volume, long epoch, Work work) {
       this(operation, volume, epoch, work, RequestingRun.NOBODY);
     }
@@ -84,7 +82,7 @@ public sealed interface Command {
     public Start {
       if (operation == null || operation.isBlank() || operation.length() > 200) {
         throw new IllegalArgumentException(
-            "operation id has no text or over 200 characters: " + operation);
+            "operation id is blank or longer than 200 characters: " + operation);
       }
       Names.require("volume", volume);
       Objects.requireNonNull(work, "work");
@@ -95,31 +93,29 @@ public sealed interface Command {
   }
 
   /**
-   * Ask for the progress of an operation. This counts as watching it (rule K3). Answered by {@link
-   * Reply.Operation}.
+   * Ask for an operation's progress, which counts as watching the operation (rule K3). Answered by
+   * {@link Reply.Operation}.
    */
   record Watch(String operation, String volume) implements ForOperations {}
 
-  /**
-   * Stop an operation in a steady state, and keep its durable data. Answered like {@link Watch}.
-   */
+  /** Stop an operation cleanly, keeping its durable data. Answered like {@link Watch}. */
   record Cancel(String operation, String volume) implements ForOperations {}
 
   /**
-   * The ledger, newest first. {@code run list} shows it if Temporal is away (rule F4). Answered by
-   * {@link Reply.Operations}.
+   * List the ledger, newest first. {@code run list} shows the ledger if Temporal is unreachable
+   * (rule F4). Answered by {@link Reply.Operations}.
    *
    * @param volume empty for all volumes
    */
   record ListOperations(Optional<String> volume, Which which) implements ForOperations {
-    /** The ledgers of many volumes are too long for one answer, so the server selects. */
+    /** Server-side filter, because the ledgers of many volumes are too long for one reply. */
     public enum Which {
-      /** The newest 1,000 of any kind. */
+      /** The newest 1,000 operations of any kind. */
       NEWEST,
       RUNNING,
       /** Restore drills that succeeded. */
       DRILLS,
-      /** For each volume, the verification that succeeded last. */
+      /** The last successful verification of each volume. */
       LAST_PROOFS
     }
 
@@ -138,7 +134,7 @@ public sealed interface Command {
   }
 
   /**
-   * The newest record of a volume that this server has seen (rule M3). Answered by {@link
+   * Ask for the newest record of a volume that this server has seen (rule M3). Answered by {@link
    * Reply.SignedRecord}, or refused as {@code unknown-volume}.
    */
   record FindRecord(String volume) implements ForOperations {
@@ -148,9 +144,9 @@ public sealed interface Command {
   }
 
   /**
-   * The volumes that this server knows. Answered by {@link Reply.Volumes}.
+   * List the volumes that this server knows. Answered by {@link Reply.Volumes}.
    *
-   * @param volume only this one; empty for all
+   * @param volume the volume to list; empty for all
    */
   record ListVolumes(@JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> volume)
       implements Command {
@@ -168,7 +164,7 @@ public sealed interface Command {
   }
 
   /**
-   * Several questions about paths in one call (rule G9). Answered by {@link Reply.Answers}.
+   * Ask several questions about paths in one call (rule G9). Answered by {@link Reply.Answers}.
    *
    * @param questions each one an {@link ExamineDevice} or a {@link FindOwnPlace}
    */
@@ -177,15 +173,15 @@ public sealed interface Command {
       questions = List.copyOf(questions);
       if (!questions.stream()
           .allMatch(one -> one instanceof ExamineDevice || one instanceof FindOwnPlace))
-        throw new IllegalArgumentException("not all questions are about paths");
+        throw new IllegalArgumentException("all queries must be about paths");
     }
   }
 
   /**
-   * Use this certificate from now on: the next one for the same key (rule N5). The authority of the
-   * group is on another host. Answered by {@link Reply.Done}.
+   * Install a renewed certificate for the existing key (rule N5). Used when the group's certificate
+   * authority is on another host. Answered by {@link Reply.Done}.
    *
-   * @param certificate PEM
+   * @param certificate in PEM format
    */
   record RenewCertificate(Bytes certificate) implements Command {
     public RenewCertificate {
@@ -193,10 +189,7 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Store the newest recovery kit of the group, which is encrypted (rule N5). Answered by {@link
-   * Reply.Done}.
-   */
+  /** Store the group's newest encrypted recovery kit (rule N5). Answered by {@link Reply.Done}. */
   record KeepKit(Bytes kit) implements Command {
     public KeepKit {
       Objects.requireNonNull(kit, "kit");
@@ -210,10 +203,10 @@ public sealed interface Command {
   record ReadCopy() implements Command {}
 
   /**
-   * Accept these operators from now on, and no others (rule N4). Older lists change nothing.
-   * Answered by {@link Reply.Done}.
+   * Replace the list of authorized operators (rule N4), unless the new list is outdated. Answered
+   * by {@link Reply.Done}.
    *
-   * @param operators an {@link io.backstay.model.OperatorList}
+   * @param operators a signed {@link io.backstay.model.OperatorList}
    */
   record ChangeOperators(Signed operators) implements Command {
     public ChangeOperators {
@@ -222,13 +215,13 @@ public sealed interface Command {
   }
 
   /**
-   * The newest commands that people gave on the server's host (rule N7). Answered by {@link
-   * Reply.GivenCommands}.
+   * List the most recent commands that operators ran on the server's host (rule N7). Answered by
+   * {@link Reply.GivenCommands}.
    */
   record ListGivenCommands(int newest) implements Command {}
 
   /**
-   * An operator on a machine without servers gave this command (rule N7). Answered by {@link
+   * Record a command that an operator ran on a host without servers (rule N7). Answered by {@link
    * Reply.Done}.
    */
   record AddGivenCommand(GivenCommand command) implements Command {
@@ -238,27 +231,28 @@ public sealed interface Command {
   }
 
   /**
-   * The sending server lives (rule N6). Sent to servers on other hosts, which notice if two
-   * machines have the same server. Answered by {@link Reply.Done} or {@link Reply.OtherLives}.
+   * A heartbeat (rule N6). Sent to servers on other hosts, so that they can detect two hosts
+   * running the same server. Answered by {@link Reply.Done} or {@link Reply.OtherLives}.
    *
-   * @param count higher with each sign, so a copy that has lived less has a lower one
-   * @param process random, for each start of the sender; null from release 0.1.0
-   * @param seal over both, which only somebody with the key of the sender can make or check
+   * @param count increases with each heartbeat, so the clone that has run longer has the higher
+   *     count
+   * @param process random id, new at each start of the sender; null if sent by release 0.1.0
+   * @param seal authenticates count and process; creating or checking it requires the sender's key
    */
   record SignOfLife(long count, String process, String seal) implements Command {}
 
   // ---- storage
 
   /**
-   * Examine a path on the storage's node. Answered by {@link Reply.DeviceFound}.
+   * Examine a path on the storage server's host. Answered by {@link Reply.DeviceFound}.
    *
-   * @param volume volume to which the path may belong; the answer names any other user of the same
-   *     bytes
+   * @param volume volume to which the path may belong; the reply names any other user of the path's
+   *     data
    */
   record ExamineDevice(String path, Optional<String> volume) implements Command {}
 
   /**
-   * The paths that the storage would use by default for data and log of a volume with that name.
+   * Ask which default data and log paths the storage server would use for this volume name.
    * Answered by {@link Reply.OwnPlace}.
    */
   record FindOwnPlace(String volume) implements Command {
@@ -268,15 +262,15 @@ public sealed interface Command {
   }
 
   /**
-   * Short commands to the storage of a logged volume. All except {@link TakeSnapshot} are answered
-   * by {@link Reply.Volumes} with that volume, and can be repeated without effect.
+   * Quick commands to a logged volume's storage server. Except for {@link TakeSnapshot}, they are
+   * idempotent and are answered by {@link Reply.Volumes} for that volume.
    */
   sealed interface ForLoggedVolume extends Command {
     String volume();
   }
 
   /**
-   * Take a snapshot of all writes that were acknowledged before (rule M1). Answered by {@link
+   * Take a snapshot of all writes acknowledged so far (rule M1). Answered by {@link
    * Reply.SnapshotTaken}.
    */
   record TakeSnapshot(String volume, Optional<String> label) implements ForLoggedVolume {
@@ -292,7 +286,7 @@ public sealed interface Command {
     }
   }
 
-  /** Serve it again. */
+  /** Resume serving a stopped volume. */
   record StartVolume(String volume) implements ForLoggedVolume {
     public StartVolume {
       Names.require("volume", volume);
@@ -300,9 +294,10 @@ public sealed interface Command {
   }
 
   /**
-   * Begin a new local session of the log. Log that an archive still needs is discarded (rule M2).
+   * Start a new local log session. Discards the old log even if an archive still needs it (rule
+   * M2).
    *
-   * @param session number of the session to end; nothing happens if a later one has begun
+   * @param session number of the session to end; nothing happens if a later one has started
    */
   record ResetVolume(String volume, int session) implements ForLoggedVolume {
     public ResetVolume {
@@ -310,7 +305,7 @@ public sealed interface Command {
     }
   }
 
-  /** Serve the volume with the remaining data, although its newest writes are lost (rule L2). */
+  /** Serve the volume with the remaining data, even though its newest writes are lost (rule L2). */
   record AcceptLoss(String volume) implements ForLoggedVolume {
     public AcceptLoss {
       Names.require("volume", volume);
@@ -318,8 +313,8 @@ public sealed interface Command {
   }
 
   /**
-   * Commands about a volume that one server may send to another. The other one answers only if the
-   * volume's record names the first one (rule U9).
+   * Volume commands that servers send to each other. The receiver accepts them only if the volume's
+   * record names the sender (rule U9).
    */
   sealed interface BetweenServers extends Command {
     String volume();
@@ -329,7 +324,7 @@ public sealed interface Command {
   sealed interface Comparing extends BetweenServers
       permits FindLastWrites, FindNewestCut, HashRanges, HashSource, ReadBlocks {}
 
-  /** Commands for the directory of a dqlite node on the storage's machine. */
+  /** Commands that act on a dqlite node's directory on the storage server's host. */
   sealed interface ForDqlite extends Command permits DqliteCommand {}
 
   // ---- storage and proxy
@@ -345,8 +340,8 @@ public sealed interface Command {
 
   /**
    * Examine the target of a restore, without changing it. Answered by {@link Reply.DeviceFound}, or
-   * refused with the same error as the restore, except that {@code overwrite} is not checked. Data
-   * of an interrupted restore count as empty.
+   * refused with the error that the restore would get, except that {@code overwrite} is not
+   * checked. A target left over from an interrupted restore counts as empty.
    *
    * @param sizeBytes size of the point
    */
@@ -358,9 +353,9 @@ public sealed interface Command {
    * Ask which points a policy would keep, and why (rule T4). Changes nothing. Answered by {@link
    * Reply.Fates}.
    *
-   * @param policy a policy to try by itself; empty to ask what the next run would do
-   * @param shared the policy that this run would bring for a volume without its own
-   * @param fromGid the rows of the answer begin at this point
+   * @param policy a policy to evaluate in isolation; empty to ask what the next run would do
+   * @param shared the policy that the next run would apply if the volume has none of its own
+   * @param fromGid first point to include in the reply
    */
   record PlanRetention(
       String volume,
@@ -368,7 +363,7 @@ public sealed interface Command {
       Optional<RetentionPolicy> shared,
       long fromGid)
       implements Command {
-    /** The first page for the volume's own policy. */
+    /** Asks for the first page, using the volume's own policy. */
     public static PlanRetention of(String volume) {
       return new PlanRetention(volume, Optional.empty(), Optional.empty(), 0);
     }
@@ -376,24 +371,24 @@ public sealed interface Command {
 
   /**
    * Ask which points a merge or an apply would remove. Changes nothing. Answered by {@link
-   * Reply.Fates}, or refused with the same error as the work.
+   * Reply.Fates}, or refused with the error that the work would get.
    *
    * @param work the work, without a grant
-   * @param fromGid the rows of the answer begin at this point
+   * @param fromGid first point to include in the reply
    */
   record PlanRemoval(String volume, Work work, long fromGid) implements Command {}
 
   /**
-   * Restorable points, oldest first. Answered by {@link Reply.Points}.
+   * List restorable points, oldest first. Answered by {@link Reply.Points}.
    *
-   * @param fromGid points before it are left out; 0 for all
-   * @param toGid points after it are left out
-   * @param newest at most this many of the newest points; 0 for the oldest ones, as many as fit
-   *     into an answer
-   * @param only other points are left out
-   * @param label points without this label are left out
-   * @param around instead of all that: the few points that decide which one the volume had at this
-   *     time (rule M4)
+   * @param fromGid omit earlier points; 0 for all
+   * @param toGid omit later points
+   * @param newest return at most this many of the newest points; 0 returns the oldest points, as
+   *     many as fit in a reply
+   * @param only return only points of this kind
+   * @param label return only points with this label
+   * @param around overrides the other filters: return the few points needed to determine which
+   *     point was current at this time (rule M4)
    */
   record ListPoints(
       String volume,
@@ -404,12 +399,12 @@ public sealed interface Command {
       Optional<String> label,
       Optional<Instant> around)
       implements BetweenServers {
-    /** Maximum number in one answer. */
+    /** Maximum number of commands in one reply. */
     public static final int POINTS_MAX = 2000;
 
     public enum Only {
       ANY,
-      /** Points that somebody asked for. */
+      /** Points that a user requested. */
       EXPLICIT,
       LABELLED
     }
@@ -429,7 +424,7 @@ public sealed interface Command {
       only = Objects.requireNonNullElse(only, Only.ANY);
     }
 
-    /** The point with this gid, if there is one. */
+    /** Asks for the point with this gid. */
     public static ListPoints of(String volume, long gid) {
       return new ListPoints(volume, gid, 0).upTo(gid);
     }
@@ -450,7 +445,7 @@ public sealed interface Command {
       return new ListPoints(volume, fromGid, toGid, newest, only, Optional.of(text), around);
     }
 
-    /** Whether the point is not left out. */
+    /** Whether the point passes the filters. */
     public boolean accepts(Point point) {
       boolean isOfKind =
           switch (only) {
@@ -464,13 +459,14 @@ public sealed interface Command {
           && (label.isEmpty() || label.equals(point.label()));
     }
 
-    /** After a request for the oldest points: the command for the next ones, if there are any. */
+    /** The request for the next page, if any. Applies only when listing from the oldest point. */
     public Optional<ListPoints> next(Reply.Points page) {
       if (!page.more() || page.points().isEmpty()) return Optional.empty();
       long last = page.points().getLast().gid();
       if (last < fromGid)
         throw new IllegalStateException(
-            "points from gid %d on were asked for, up to %d they came".formatted(fromGid, last));
+            "requested points starting at gid %d, but the last point returned is %d"
+                .formatted(fromGid, last));
       return Optional.of(new ListPoints(volume, last + 1, toGid, 0, only, label, around));
     }
   }
@@ -478,13 +474,12 @@ public sealed interface Command {
   /**
    * Storage to archive, before a new session of a volume's log begins (rule M2): from then on, the
    * archive accepts diffs of this session, even after a restart. Answered by {@link
-   * Reply.SessionAgreed}. The same uuid again is the same session.
+   * Reply.SessionAgreed}. A repeated request with the same uuid refers to the same session.
    *
-   * @param operation the backup: original run id + "/" + step
-   * @param epoch of the run's reservation (rule K2)
-   * @param numberMin minimum for the session number; greater than every number that the storage
-   *     knows
-   * @param firstGidMin minimum for the first gid; greater than every gid that the storage has
+   * @param operation id of the backup: original run id + "/" + step
+   * @param epoch epoch of the run's reservation (rule K2)
+   * @param numberMin minimum for the session number; greater than every number known to the sender
+   * @param firstGidMin minimum for the first gid; greater than every gid that the sender has
    *     assigned
    */
   record AgreeSession(
@@ -503,8 +498,8 @@ public sealed interface Command {
   }
 
   /**
-   * Bring a point back that an operator deleted (rule U13). Answered by {@link Reply.Done}, or
-   * refused as {@code not-found}.
+   * Recover a point that an operator deleted (rule U13). Answered by {@link Reply.Done}, or refused
+   * as {@code not-found}.
    */
   record UndeletePoint(String volume, long gid) implements Command {
     public UndeletePoint {
@@ -513,10 +508,10 @@ public sealed interface Command {
   }
 
   /**
-   * Set whether merges keep a point. By default, they keep only explicit snapshots. Answered by
-   * {@link Reply.Done}. Does nothing if it is already set.
+   * Set whether merges keep a point. By default, merges keep only explicit snapshots. Answered by
+   * {@link Reply.Done}. Idempotent.
    *
-   * @param kept true to enable the snapshot, false to disable it, in walb's terms
+   * @param kept true to keep the point; walb calls this enabling the snapshot
    */
   record KeepSnapshot(String volume, long gid, boolean kept) implements Command {
     public KeepSnapshot {
@@ -525,8 +520,8 @@ public sealed interface Command {
   }
 
   /**
-   * Serve a point over NBD at once, from the archive, until it is closed. Answered by {@link
-   * Reply.Exports} with this export. If the same export is already open, it is returned.
+   * Serve a point over NBD directly from the archive, until the export is closed. Answered by
+   * {@link Reply.Exports} with this export. If the same export is already open, it is returned.
    *
    * @param name name of the export
    * @param writable whether writes are allowed; they go to a separate file, which is deleted when
@@ -537,19 +532,31 @@ public sealed interface Command {
       Names.require("volume", volume);
       Names.require("volume", name);
     }
+
+    private static final Pattern LEASED = Pattern.compile("read-[0-9a-f]{16}");
+
+    /** A private, writable export that the archive closes after a period without clients. */
+    public static OpenExport leased(String volume, long gid, long random) {
+      return new OpenExport(volume, gid, "read-%016x".formatted(random), true);
+    }
+
+    /** Whether the export is leased. Read from the name, because the export list may be lost. */
+    public static boolean isLeased(String name) {
+      return LEASED.matcher(name).matches();
+    }
   }
 
-  /** Remove a schedule. Idempotent. Answered by {@link Reply.Done}. */
+  /** Close an export. Idempotent. Answered by {@link Reply.Done}. */
   record CloseExport(String volume, String name) implements Command {}
 
   /** Answered by {@link Reply.Exports}. */
   record ListExports(Optional<String> volume) implements Command {}
 
-  /** Hold the point for this operation at least for the time {@code keep} from now (rule X10). */
+  /** Hold the point for this operation. The hold lasts at least {@code keep} (rule X10). */
   record TakeHold(String operation, String volume, long gid, Duration keep)
       implements BetweenServers {}
 
-  /** Idempotent. */
+  /** Release the operation's hold. Idempotent. */
   record ReleaseHold(String operation, String volume) implements BetweenServers {}
 
   // ---- catalog
@@ -558,14 +565,14 @@ public sealed interface Command {
   sealed interface ForCatalog extends Command {}
 
   /**
-   * All records. Answered by {@link Reply.CatalogRecords}.
+   * Read all records. Answered by {@link Reply.CatalogRecords}.
    *
-   * @param known newest state in the asking server's copy. So a catalog can find out that its own
-   *     files are an older copy (rule J5)
-   * @param proof signature of the catalog for this state. Without it, the catalog ignores a later
-   *     state (rule U9)
-   * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the asking server's copy. If the
-   *     catalog's hash is the same, it answers with {@link Reply.SameVolumes}
+   * @param known newest state in the caller's copy; lets the catalog detect that its own files were
+   *     rolled back (rule J5)
+   * @param proof the catalog's signature for that state. Without it, the catalog ignores any claim
+   *     of a newer state (rule U9)
+   * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the caller's copy. If the
+   *     catalog's hash is the same, the catalog replies with {@link Reply.SameVolumes}
    */
   record ReadCatalog(
       Optional<CatalogMark> known,
@@ -583,29 +590,29 @@ public sealed interface Command {
   }
 
   /**
-   * Store a server's record. Answered by {@link Reply.Written}. Refused unless the catalog has
-   * exactly this version; 0 for a new server.
+   * Store a server's record. Answered by {@link Reply.Written}. Refused unless the stored version
+   * equals {@code expectedVersion}, which is 0 for a new server.
    */
   record WriteServer(ServerRecord server, long expectedVersion) implements ForCatalog {}
 
   /**
-   * Remove a server. Idempotent; refused while something needs it (rule R9). Answered by {@link
-   * Reply.Done}.
+   * Remove a server. Idempotent; refused while the server is still needed (rule R9). Answered by
+   * {@link Reply.Done}.
    */
   record RemoveServer(String name) implements ForCatalog {}
 
   /**
-   * Remove a host with all its servers, or none of them (rule N4). Idempotent; refused while
-   * something needs one of them. Answered by {@link Reply.Done}.
+   * Remove a host and all its servers atomically (rule N4). Idempotent; refused while any of the
+   * servers is still needed. Answered by {@link Reply.Done}.
    */
   record RemoveHost(String host) implements ForCatalog {}
 
-  /** All schedules, by name (rule S1). Answered by {@link Reply.Schedules}. */
+  /** List all schedules by name (rule S1). Answered by {@link Reply.Schedules}. */
   record ListSchedules() implements ForCatalog {}
 
   /**
-   * Store a schedule. Refused unless the catalog has exactly its version; 0 for a new schedule.
-   * Answered by {@link Reply.Written} with its new version.
+   * Store a schedule. Refused unless its version matches the one in the catalog (0 for a new
+   * schedule). Answered by {@link Reply.Written} with the new version.
    */
   record WriteSchedule(ScheduleRecord schedule) implements ForCatalog {}
 
@@ -619,26 +626,24 @@ public sealed interface Command {
   record WriteProtection(long epoch, ProtectionRecord record) implements ForCatalog {}
 
   /**
-   * Store the record of a volume that servers have and the catalog does not know. It gets a new
-   * version that is higher than all that they have seen. Answered by {@link Reply.SignedRecord}.
+   * Register a volume that exists on servers but is missing from the catalog. Its record gets a
+   * higher version than those servers have seen. Answered by {@link Reply.SignedRecord}.
    *
-   * @param record the newest one that a server has
-   * @param epoch the highest one that a server has seen for this volume
+   * @param record the newest record on any server
+   * @param epoch the highest epoch that any server has seen for this volume
    */
   record AdoptVolume(ProtectionRecord record, long epoch) implements ForCatalog {}
 
-  /**
-   * Delete the record of a volume; needs the volume's current reservation. Epochs continue to
-   * increase.
-   */
+  /** Delete a volume's record; needs the current reservation. The epoch counter is not reset. */
   record RemoveProtection(long epoch, String volume) implements ForCatalog {}
 
   /**
-   * Reserve the volume (rule K2). The same workflow, original run and operation get their existing
-   * reservation again. Answered by {@link Reply.Reserved}, or refused with {@code already-running}.
+   * Reserve the volume (rule K2). A repeated request with the same workflow, original run and
+   * operation returns the existing reservation. Answered by {@link Reply.Reserved}, or refused with
+   * {@code already-running}.
    *
-   * @param supersedes epoch of a holder whose run has ended, as the caller knows; it is replaced if
-   *     it still has the reservation
+   * @param supersedes epoch of a reservation whose run is known to have finished; if that
+   *     reservation still exists, it is replaced
    */
   record Reserve(
       String volume,
@@ -649,49 +654,50 @@ public sealed interface Command {
       Optional<Long> supersedes)
       implements ForCatalog {}
 
-  /** Release a reservation. Idempotent; a reservation with another epoch stays. */
+  /** Release a reservation. Idempotent; a reservation with a different epoch is kept. */
   record Release(String volume, long epoch) implements ForCatalog {}
 
   /**
-   * Record that a run which may destroy data has ended. It gets no new reservation, and {@link
-   * MayDestroy} is refused, even if an older copy of Temporal's database continues the run (rule
-   * K11). Existing reservations stay until they are released. Idempotent.
+   * Mark a destructive run as finished. The run gets no new reservation, and {@link MayDestroy} is
+   * refused, even if an older copy of Temporal's database resumes the run (rule K11). Existing
+   * reservations remain until they are released. Idempotent.
    */
   record EndRun(String originalRunId) implements ForCatalog {}
 
   /**
-   * Leaves a {@link Cancel} with the catalog while the operation's server is down (rule G6). It is
-   * kept as long as an ended run. Idempotent. Answered by {@link Reply.Done}.
+   * Queue a {@link Cancel} in the catalog while the operation's server is down (rule G6). The
+   * catalog keeps the cancellation for as long as it keeps finished runs. Idempotent. Answered by
+   * {@link Reply.Done}.
    *
-   * @param runId of the run that cancels; after a reset, another run may repeat the operation
+   * @param runId the cancelling run; after a reset, another run may repeat the operation
    */
   record LeaveCancel(String operation, String runId) implements ForCatalog {}
 
   /**
-   * Refused with {@code cancelled} after the same {@link LeaveCancel}, otherwise answered by {@link
-   * Reply.Done}. A server asks this before it resumes an operation.
+   * Sent by a server before it resumes an operation. Refused with {@code cancelled} if there was a
+   * matching {@link LeaveCancel}, otherwise answered by {@link Reply.Done}.
    */
   record MayResume(String operation, String runId) implements ForCatalog {}
 
   /**
-   * An operator permits an open run to destroy data (rule U3). The catalog keeps the permission
-   * until the run is over; a second one replaces the first. Answered by {@link Reply.Done}.
+   * Store an operator's permission for an open run to destroy data (rule U3). It is kept until the
+   * run ends; a second grant replaces the first. Answered by {@link Reply.Done}.
    *
    * @param grant a {@link io.backstay.model.Grant}, which names the run
    */
   record DepositGrant(Signed grant) implements ForCatalog {}
 
   /**
-   * An operator lets servers use paths for a volume (rule U2). The catalog keeps that with the
-   * volume. Answered by {@link Reply.Done}.
+   * Store an operator's permission for servers to use certain paths for a volume (rule U2).
+   * Answered by {@link Reply.Done}.
    *
    * @param permission a {@link io.backstay.model.PathPermission}
    */
   record PermitPaths(Signed permission) implements ForCatalog {}
 
   /**
-   * The recovery of a dqlite cluster is over, and with it the permission for its directories. Does
-   * nothing for a volume, which keeps its paths until it is cleared. Idempotent. Answered by {@link
+   * After a dqlite cluster is recovered, revoke the permission to use its directories. Does not
+   * affect volumes: they keep their paths until cleared. Idempotent. Answered by {@link
    * Reply.Done}.
    */
   record WithdrawPaths(String cluster) implements ForCatalog {
@@ -700,21 +706,20 @@ public sealed interface Command {
     }
   }
 
-  /** Ask for the operator's permission for a run. Answered by {@link Reply.Granted}. */
+  /** Fetch an operator's grant for a run. Answered by {@link Reply.Granted}. */
   record FindGrant(String originalRunId) implements ForCatalog {}
 
   /**
-   * Sent by a server before each attempt to destroy data: does this run still have the right to do
-   * so (rule K11)? Answered by {@link Reply.Done}, or refused as {@code superseded} or {@code
-   * fenced}.
+   * Sent by a server before each attempt to destroy data. The catalog checks that the run is still
+   * allowed to do so (rule K11). Answered by {@link Reply.Done}, or refused as {@code superseded}
+   * or {@code fenced}.
    *
    * @param operation kind of the operation
-   * @param originalRunId "" for an operator's command without a run. Then no other run may have
-   *     reserved the volume for an excluded operation
-   * @param epoch of the run's reservation; 0 for operations that reserve nothing
-   * @param granted time of the operator's grant; null if none is needed, or if it was given just
-   *     now
-   * @param clock present time of the server, if points are removed because of their age; it is
+   * @param originalRunId "" for an operator's command without a run. Such a command is refused if a
+   *     run has reserved the volume for a conflicting operation
+   * @param epoch epoch of the run's reservation; 0 for operations that reserve nothing
+   * @param granted time of the operator's grant; null if none is needed, or if it was just issued
+   * @param clock the server's current time, if points are removed because of their age; it is
    *     compared with the catalog's clock (rule T3)
    */
   record MayDestroy(

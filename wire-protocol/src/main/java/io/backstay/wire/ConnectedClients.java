@@ -6,10 +6,7 @@ import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.util.List;
 
-/**
- * The NBD clients that use a logged volume. While there are any, the volume is not cleared or
- * restored.
- */
+/** The NBD clients of a logged volume. A volume with clients cannot be cleared or restored. */
 public final class ConnectedClients {
   private ConnectedClients() {}
 
@@ -20,16 +17,18 @@ public final class ConnectedClients {
     if (clients.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.IN_USE, "%s is in use".formatted(volume))
-            .attempted("take %s away from its clients".formatted(volume))
+            .attempted("disconnect %s from its clients".formatted(volume))
             .found("connected over NBD: " + String.join(", ", clients))
-            .next("disconnect them, for example with 'backstay volume stop %s'".formatted(volume)));
+            .next(
+                "disconnect the clients, for example with 'backstay volume stop %s'"
+                    .formatted(volume)));
   }
 
   /**
-   * Asks the storage for the connected clients, and refuses if there are any.
+   * Refuses if the storage server reports any connected clients.
    *
    * @throws RefusedException {@code in-use}, with the names of the clients
-   * @throws IOException if the storage does not answer
+   * @throws IOException if the server does not respond
    */
   public static void requireNone(Servers servers, String storage, String volume)
       throws RefusedException, IOException, InterruptedException {

@@ -6,25 +6,25 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * A series of crashes of one process, as the supervisor of its host saw them (rule G6). A day
+ * A series of crashes of one process, as observed by the supervisor on its host (rule G6). A day
  * without a crash ends the series.
  *
  * @param server name of a server, or "temporal"
- * @param cause of the last crash
- * @param detail for people: the name of the signal, or the last output of the process
+ * @param cause cause of the last crash
+ * @param detail human-readable: the name of the signal, or the last output of the process
  */
 public record Crashes(
     String server, int count, Instant first, Instant last, Cause cause, String detail) {
   private static final Duration SERIES_ENDS_AFTER = Duration.ofDays(1);
   private static final int DETAIL_CHARACTERS_MAX = 300;
 
-  /** Why a process ended. */
+  /** Why a process exited. */
   public enum Cause {
     OUT_OF_MEMORY,
     SIGNAL,
     @JsonEnumDefaultValue
     EXCEPTION,
-    /** It exited with an error right after its start, for example because its port is in use. */
+    /** The process exited with an error right after starting, e.g. because its port is in use. */
     FAILED_START
   }
 
@@ -41,7 +41,7 @@ public record Crashes(
     return new Crashes(server, 1, at, at, cause, detail);
   }
 
-  /** Adds a crash. Failed starts are a series of their own, because a successful start ends it. */
+  /** Adds a crash. Failed starts form a separate series, which ends at a successful start. */
   public Crashes then(Crashes next) {
     boolean continues =
         !isOver(next.last) && (cause == Cause.FAILED_START) == (next.cause == Cause.FAILED_START);
@@ -54,7 +54,7 @@ public record Crashes(
     return !isLastWithin(SERIES_ENDS_AFTER, now);
   }
 
-  /** Also true for a time slightly in the future, because the clocks of hosts differ. */
+  /** Whether the last crash was within {@code duration} of now. Tolerates clock skew. */
   public boolean isLastWithin(Duration duration, Instant now) {
     return Duration.between(last, now).abs().compareTo(duration) < 0;
   }

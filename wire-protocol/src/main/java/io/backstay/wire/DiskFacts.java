@@ -4,13 +4,13 @@ import io.backstay.seam.Inodes;
 import java.util.Optional;
 
 /**
- * Free and total space of the disk with a server's data.
+ * Free and total space on the disk that holds a server's data.
  *
- * @param freeBytes free space without the server's reserve
- * @param secondsToFull time until large data find no room, at the rate of the last hours; empty if
- *     the disk does not fill
- * @param inodes empty if the file system has no fixed number of them
- * @param secondsToNoInodes as {@code secondsToFull}, for inodes
+ * @param freeBytes free space, excluding the server's reserve
+ * @param secondsToFull time until there is no space for bulk data, at the rate of the last few
+ *     hours; empty if the disk is not filling up
+ * @param inodes empty if the file system has no fixed number of inodes
+ * @param secondsToNoInodes like {@code secondsToFull}, but for inodes
  */
 public record DiskFacts(
     long freeBytes,
@@ -18,15 +18,21 @@ public record DiskFacts(
     Optional<Long> secondsToFull,
     Optional<Inodes> inodes,
     Optional<Long> secondsToNoInodes) {
-  /** For a file system without a fixed number of inodes. */
-  public DiskFacts(long freeBytes, long totalBytes, Optional<Long> secondsToFull) {
-    this(freeBytes, totalBytes, secondsToFull, Optional.empty(), Optional.empty());
-  }
 
   /** Time until bytes or inodes run out, whichever comes first. */
   public Optional<Long> secondsLeft() {
     return secondsToFull
         .map(seconds -> Math.min(seconds, secondsToNoInodes.orElse(seconds)))
         .or(() -> secondsToNoInodes);
+  }
+
+  /** Upper limit for {@link #freeBytesMin}, reached on disks of 50 GiB or more. */
+  private static final long FREE_BYTES_MAX = 1L << 30;
+
+  private static final int FREE_PART_OF_DISK = 50;
+
+  /** Space that images and diffs must leave free on the disk, in addition to the reserve. */
+  public static long freeBytesMin(long totalBytes) {
+    return Math.min(FREE_BYTES_MAX, totalBytes / FREE_PART_OF_DISK);
   }
 }

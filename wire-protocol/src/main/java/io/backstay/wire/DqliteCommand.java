@@ -7,26 +7,26 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The steps of a recovery of a dqlite cluster at one of its machines (rule P22): see {@link
- * io.backstay.dqlite.NodeHome}. Paths are absolute. All can be repeated.
+ * The steps that each host performs to recover a dqlite cluster (rule P22): see {@link
+ * io.backstay.dqlite.NodeHome}. Paths are absolute. All commands are idempotent.
  */
 public sealed interface DqliteCommand extends Command.ForDqlite {
-  /** Maximum number of bytes of a file per command. */
+  /** Maximum number of file bytes that one command transfers. */
   int PART_BYTES = 512 * 1024;
 
   /** Directory of the node. */
   String path();
 
-  /** Answered by {@link Reply.DqliteFound}; refused while a node runs there. */
+  /** Answered by {@link Reply.DqliteFound}; refused while a node is running in the directory. */
   record FindDqlite(String path) implements DqliteCommand {}
 
   /** Answered by {@link Reply.DqlitePart}, which is empty at the end of the file. */
   record ReadDqlite(String path, String file, long offset) implements DqliteCommand {}
 
   /**
-   * A part of the new directory, which the node does not use yet. Answered by {@link Reply.Done}.
+   * Writes data to the new directory, which is not in use yet. Answered by {@link Reply.Done}.
    *
-   * @param run the run that makes the directory
+   * @param run the run that creates the directory
    */
   record WriteDqlite(String path, String run, String file, long offset, Bytes bytes)
       implements DqliteCommand {
@@ -40,7 +40,7 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
    *
    * @param node index of the node
    * @param originalRunId original run id of the recovery
-   * @param grant of an operator, for exactly this exchange
+   * @param grant an operator's grant for exactly this exchange
    */
   record PutAsideDqlite(
       DqliteExchange exchange, int node, String originalRunId, Optional<Signed> grant)
@@ -57,8 +57,8 @@ public sealed interface DqliteCommand extends Command.ForDqlite {
   }
 
   /**
-   * Renames the new directory to its final name, after all old ones were put aside. Answered by
-   * {@link Reply.Done}.
+   * Renames the new directory to its final name, after all old directories have been renamed.
+   * Answered by {@link Reply.Done}.
    */
   record InstallDqlite(String path, String run) implements DqliteCommand {
     public InstallDqlite {

@@ -5,22 +5,22 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The new directories of a dqlite cluster that an operator approves (rule P22).
+ * The new directories of a dqlite cluster, as approved by an operator (rule P22).
  *
- * @param cluster its name, which the operator chose
- * @param run part of the names of the new and the old directories
- * @param endTerm of the log in the new directories
- * @param endIndex of the log in the new directories
+ * @param cluster cluster name, chosen by the operator
+ * @param run used in the names of the new and old directories
+ * @param endTerm last term of the log in the new directories
+ * @param endIndex last index of the log in the new directories
  */
 public record DqliteExchange(
     String cluster, String run, long endTerm, long endIndex, List<Node> nodes) {
-  /** The command in the grant. */
+  /** The command name in the grant. */
   public static final String GRANT = "recover-raft";
 
   /**
-   * @param server storage on the machine of the node
-   * @param address of the node in its cluster
-   * @param state state of its directory when it was read
+   * @param server storage server on the node's host
+   * @param address the node's address in its cluster
+   * @param state state of the node's directory when it was read
    */
   public record Node(String server, String path, String address, String state) {
     public Node {
@@ -38,8 +38,7 @@ public record DqliteExchange(
   }
 
   /**
-   * The target of the grant. It contains a hash, so the grant is not valid for other files,
-   * machines or paths.
+   * The grant's target. It contains a hash, so the grant fits only these files, hosts and paths.
    */
   public String id() {
     return Cbor.hash(this);

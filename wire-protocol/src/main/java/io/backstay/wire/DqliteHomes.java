@@ -7,10 +7,7 @@ import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/**
- * Carries out {@link DqliteCommand}s on this machine. The server must check first if they are
- * allowed.
- */
+/** Executes {@link DqliteCommand}s on this host. The server must authorise them first. */
 public record DqliteHomes(NodeHome.Users users) {
   public Reply answer(DqliteCommand command) throws RefusedException, IOException {
     switch (command) {
@@ -30,10 +27,10 @@ public record DqliteHomes(NodeHome.Users users) {
         DqliteExchange exchange = aside.exchange();
         DqliteExchange.Node node = exchange.nodes().get(aside.node());
         Position end = new Position(exchange.endTerm(), exchange.endIndex());
-        home(node.path()).putAside(exchange.run(), node.state(), end);
+        home(node.path()).setAside(exchange.run(), node.state(), end);
       }
       case DqliteCommand.InstallDqlite install -> home(install.path()).install(install.run());
-      case DqliteCommand.PutBackDqlite back -> home(back.path()).putBack(back.run());
+      case DqliteCommand.PutBackDqlite back -> home(back.path()).rollBack(back.run());
     }
     return new Reply.Done();
   }

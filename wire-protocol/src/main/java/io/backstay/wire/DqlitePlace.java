@@ -3,11 +3,11 @@ package io.backstay.wire;
 import java.util.Objects;
 
 /**
- * The directory of a dqlite node on a machine of the group.
+ * The directory of a dqlite node on a host of the group.
  *
- * @param server storage on that machine
- * @param host of that server, which is probably the host of the node as well
- * @param address of the node in its cluster; null to find it out from the files or the host
+ * @param server storage server on that host
+ * @param host that server's host name or address, which is probably also the node's
+ * @param address the node's address in its cluster; null to derive it from the files or the host
  */
 public record DqlitePlace(String server, String host, String path, String address) {
   public DqlitePlace {

@@ -7,8 +7,8 @@ import java.util.Optional;
 /**
  * A point that is served over NBD.
  *
- * @param trouble reason if it is not served
- * @param clients connected NBD clients, described for people
+ * @param trouble why the point is not being served, if it is not
+ * @param clients connected NBD clients, in human-readable form
  */
 public record ExportFacts(
     String name,

@@ -3,9 +3,9 @@ package io.backstay.wire;
 import io.backstay.model.Names;
 
 /**
- * Storage to archive: find blocks that were written shortly before the archive's newest point. With
- * them, a storage that has lost its log finds out if its data are older than the backups (rule P3).
- * Answered by {@link LastWritten}.
+ * Storage to archive: find blocks that were written shortly before the archive's newest point.
+ * After losing its log, a storage server uses these blocks to check whether its data is older than
+ * the backups (rule P3). Answered by {@link LastWritten}.
  */
 public record FindLastWrites(String volume) implements Command.Comparing {
   public FindLastWrites {

@@ -5,8 +5,8 @@ import io.backstay.model.Session;
 import java.util.Objects;
 
 /**
- * Storage to archive or proxy: find the newest cut of the storage's log that the receiver knows, in
- * this session or, at an archive, in a later one (rule P3). Answered by {@link NewestCut}.
+ * Storage to archive or proxy: find the newest cut that the receiver has for this log session. An
+ * archive also searches later sessions (rule P3). Answered by {@link NewestCut}.
  */
 public record FindNewestCut(String volume, Session session) implements Command.Comparing {
   public FindNewestCut {

@@ -2,10 +2,7 @@ package io.backstay.wire;
 
 import java.util.Objects;
 
-/**
- * One message on a connection, with its bulk data if it has any. {@link FrameCodec} shows the
- * format.
- */
+/** One message on a connection, with its bulk data, if any. {@link FrameCodec} shows the format. */
 public record Frame(Message message, Payload payload) {
   public Frame {
     Objects.requireNonNull(message, "message");

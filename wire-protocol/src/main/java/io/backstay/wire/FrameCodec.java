@@ -6,7 +6,7 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * A frame as bytes. Integers are little-endian.
+ * The binary format of a frame. Integers are little-endian.
  *
  * <pre>
  *  off  size  field
@@ -19,16 +19,16 @@ import java.util.zip.CRC32C;
  *    .     p  payload
  * </pre>
  *
- * <p>The first 16 bytes show if a frame is invalid or too large. It is refused then, so a peer can
- * never use more memory than one frame of the maximum size (rule K7).
+ * <p>The first 16 bytes show whether a frame is invalid or too large. Such a frame is rejected, so
+ * a peer can never tie up more memory than one maximum-size frame (rule K7).
  *
  * <p>A header with h = 0 and p = 0 is an empty frame, the {@linkplain #keepAlive() keep-alive}. The
- * transport uses it to see that its peer is alive, and does not pass it on.
+ * transport uses this frame to check that the peer is alive, and does not deliver it.
  */
 public final class FrameCodec {
   public static final int HEADER_BYTES = 16;
 
-  /** Larger requests and answers are split: see {@link LongMessages}. */
+  /** Larger requests and replies are split: see {@link LongMessages}. */
   public static final int HEAD_BYTES_MAX = 1024 * 1024;
 
   private static final int MAGIC = 'B' | 'K' << 8 | 'S' << 16 | '1' << 24;
@@ -54,7 +54,7 @@ public final class FrameCodec {
       return headBytes + 4 * Payload.blocks(payloadBytes);
     }
 
-    /** Whether this is an empty frame, which ends here. */
+    /** Whether this is an empty frame, consisting of the header only. */
     public boolean isKeepAlive() {
       return headBytes == 0;
     }
@@ -72,7 +72,7 @@ public final class FrameCodec {
     byte[] head = Cbor.write(frame.message());
     if (head.length > HEAD_BYTES_MAX) {
       throw new HeadTooLargeException(
-          "a %s of %d bytes does not fit a frame, the limit is %d"
+          "a %s of %d bytes does not fit in a frame; the limit is %d"
               .formatted(frame.message().getClass().getSimpleName(), head.length, HEAD_BYTES_MAX));
     }
     int[] checksums = frame.payload().checksums();
@@ -106,11 +106,11 @@ public final class FrameCodec {
     }
     if (headBytes < 1 || headBytes > HEAD_BYTES_MAX) {
       throw new MalformedFrameException(
-          "a frame's head has %d bytes, allowed are 1 to %d".formatted(headBytes, HEAD_BYTES_MAX));
+          "a frame's head has %d bytes, expected 1 to %d".formatted(headBytes, HEAD_BYTES_MAX));
     }
     if (payloadBytes < 0 || payloadBytes > Payload.BYTES_MAX) {
       throw new MalformedFrameException(
-          "a frame's payload has %d bytes, allowed are 0 to %d"
+          "a frame's payload has %d bytes, expected 0 to %d"
               .formatted(payloadBytes, Payload.BYTES_MAX));
     }
     return new Header(headBytes, payloadBytes, checksum);
@@ -121,7 +121,7 @@ public final class FrameCodec {
    *
    * @param prefix exactly {@link Header#prefixBytes()} bytes
    * @param payload exactly the payload, or an empty buffer
-   * @param release run when the payload is closed; run at once if there is none
+   * @param release runs when the payload is closed, or immediately if there is no payload
    */
   public static Frame decode(Header header, ByteBuffer prefix, ByteBuffer payload, Runnable release)
       throws IOException {
@@ -132,7 +132,7 @@ public final class FrameCodec {
     crc.update(prefix.duplicate());
     if ((int) crc.getValue() != header.checksum) {
       throw new MalformedFrameException(
-          "a frame's head has checksum %08x, its header says %08x"
+          "frame head checksum mismatch: computed %08x, but the frame header says %08x"
               .formatted((int) crc.getValue(), header.checksum));
     }
     byte[] head = new byte[header.headBytes];

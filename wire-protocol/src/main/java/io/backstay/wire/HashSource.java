@@ -8,9 +8,9 @@ import java.util.Optional;
  * Archive to storage: ask for hashes of ranges, to prove that the archive has the same bytes (rule
  * P13). Answered by {@link SourceHashes}.
  *
- * @param ranges numbers of the ranges of {@link Message.ImageChunk#RANGE_BYTES}
- * @param moment from an earlier answer, to learn which ranges were written since then. Empty to
- *     begin a new moment: the answer names it, and the hashes are those of exactly this moment
+ * @param ranges range numbers, in units of {@link Message.ImageChunk#RANGE_BYTES}
+ * @param moment id of a moment from an earlier reply, to find the ranges written since then. If
+ *     empty, the storage server hashes the data as of a new moment and returns that moment's id
  */
 public record HashSource(String volume, List<Long> ranges, Optional<String> moment)
     implements Command.Comparing {
@@ -21,6 +21,6 @@ public record HashSource(String volume, List<Long> ranges, Optional<String> mome
     ranges = List.copyOf(ranges);
     if (ranges.size() > RANGES_MAX || ranges.stream().anyMatch(range -> range < 0))
       throw new IllegalArgumentException(
-          "at most %d ranges are hashed at a time, not %s".formatted(RANGES_MAX, ranges));
+          "at most %d ranges can be hashed at a time; got %s".formatted(RANGES_MAX, ranges));
   }
 }

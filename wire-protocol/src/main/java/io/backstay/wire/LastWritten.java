@@ -7,12 +7,12 @@ import java.util.Optional;
 /**
  * Answers {@link FindLastWrites}.
  *
- * @param newest point of the archive; empty if it has none
- * @param blocks some of the blocks that were written last before that point; none if the archive
- *     does not know them
+ * @param newest the archive's newest point; empty if it has none
+ * @param blocks some of the last blocks written before that point; empty if the archive does not
+ *     know them
  */
 public record LastWritten(Optional<Point> newest, List<Block> blocks) implements Reply.Compared {
-  /** This number of blocks is enough for a decision. */
+  /** Enough blocks to decide whether the source is older than the backups. */
   public static final int BLOCKS_MAX = 256;
 
   public static final int BLOCK_BYTES = 4096;
@@ -23,8 +23,8 @@ public record LastWritten(Optional<Point> newest, List<Block> blocks) implements
 
   /**
    * @param offset a multiple of {@link #BLOCK_BYTES}
-   * @param now CRC32C of its data at the newest point
-   * @param before CRC32C of its data before the last write; different from {@code now}
+   * @param now CRC32C of the block at the newest point
+   * @param before CRC32C of the block before its last write; differs from {@code now}
    */
   public record Block(long offset, int now, int before) {}
 }

@@ -6,18 +6,18 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * Requests and answers that grow with the number of volumes, such as the catalog's records (rule
- * G9). One that does not fit into a frame is sent as a sequence of {@link Message.Part}s.
+ * Requests and replies that grow with the number of volumes, such as the catalog's records (rule
+ * G9). A message that does not fit into a frame is sent as a sequence of {@link Message.Part}s.
  */
 public final class LongMessages {
-  /** A catalog with {@link CatalogView#VOLUMES_MAX} volumes needs less than half of this. */
+  /** A catalog with {@link CatalogView#VOLUMES_MAX} volumes uses under half of this limit. */
   public static final int BYTES_MAX = 16 << 20;
 
   private static final int PART_BYTES = FrameCodec.HEAD_BYTES_MAX / 2;
 
   private LongMessages() {}
 
-  /** Whether the answer to this command may be a long message. */
+  /** Whether the reply to this command may be a long message. */
   public static boolean mayAnswer(Command command) {
     return switch (command) {
       case Command.ListVolumes list -> list.volume().isEmpty();
@@ -46,7 +46,7 @@ public final class LongMessages {
       throws IOException, InterruptedException {
     if (whole.length > BYTES_MAX)
       throw new IllegalArgumentException(
-          "a message has %d bytes, the limit is %d".formatted(whole.length, BYTES_MAX));
+          "a message has %d bytes, but the limit is %d".formatted(whole.length, BYTES_MAX));
     for (int from = 0; from < whole.length; from += PART_BYTES) {
       int to = Math.min(whole.length, from + PART_BYTES);
       Bytes part = Bytes.of(Arrays.copyOfRange(whole, from, to));
@@ -56,7 +56,7 @@ public final class LongMessages {
 
   /**
    * Receives the remaining parts and returns the whole message. This takes a lot of memory, so call
-   * it only if this peer has a reason to send a long message (rule U9).
+   * it only if a long message is expected from this peer (rule U9).
    */
   public static Message join(Channel channel, Message.Part first)
       throws IOException, InterruptedException {

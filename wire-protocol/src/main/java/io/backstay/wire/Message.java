@@ -1,5 +1,6 @@
 package io.backstay.wire;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.backstay.model.Bytes;
@@ -16,20 +17,19 @@ import java.util.Optional;
 
 /**
  * The messages between two servers. A connection begins with a {@link Hello} from both sides. Then
- * the side that connected sends a {@link Request}, the other one answers with a {@link Reply}, and
- * so on. {@link OpenImage}, {@link OpenTarget} and {@link OpenPoint} are requests that turn the
- * connection into one image transfer, drawn in {@link ImageChunk}; {@link OpenWlog} and {@link
- * OpenWdiffs} turn it into a transfer without an end.
+ * the connecting side sends a {@link Request}, the other side responds with a {@link Reply}, and so
+ * on. {@link OpenImage}, {@link OpenTarget} and {@link OpenPoint} are requests that turn the
+ * connection into one image transfer, illustrated in {@link ImageChunk}; {@link OpenWlog} and
+ * {@link OpenWdiffs} turn it into an open-ended transfer.
  */
 public sealed interface Message {
 
   /**
-   * First message of both sides. The connection is closed with a reason when groups differ or no
-   * version is shared (rules K1, K7).
+   * The first message from each side. The connection is closed with a reason if the groups differ
+   * or the two sides have no version in common (rules K1, K7).
    *
-   * @param software version for people, such as "backstay 0.1.0"
-   * @param history the group's history to which this side belongs; empty if it does not know any
-   *     (rule J3)
+   * @param software human-readable version, such as "backstay 0.1.0"
+   * @param history id of the group history that the sender belongs to; empty if unknown (rule J3)
    */
   record Hello(
       String group,
@@ -66,17 +66,12 @@ public sealed interface Message {
   }
 
   /**
-   * Storage to archive: begin the transfer of an image. Answered by {@link ImageResume}, or by an
-   * {@link Answer} that refuses.
+   * Storage to archive: start the transfer of an image. Answered by {@link ImageResume}, or refused
+   * with an {@link Answer}.
    *
-   * @param stamp change stamp of the source before it is read; a partial image with another stamp
-   *     is not continued
-   * @param origin present for a logged volume
+   * @param stamp change stamp of the source before it is read; a partial image with a different
+   *     stamp is not resumed
    * @param comparison present if only the differences from the newest point are sent (rule H1)
-   * @param point the point to which the image belongs, if an archive sends it (rule R1)
-   * @param seed path of a file at the receiver that already has most of the image
-   * @param moment when the source was frozen: the time of the point. Without it, that is when its
-   *     first byte is read
    */
   record OpenImage(
       String operation,
@@ -84,79 +79,62 @@ public sealed interface Message {
       long epoch,
       long sizeBytes,
       ChangeStamp stamp,
-      Optional<LogOrigin> origin,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Comparison> comparison,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Point> point,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> moment)
+      ImageSource source,
+      Optional<Comparison> comparison)
       implements Message {
-    /** Of a source that is not frozen. */
-    public OpenImage(
-        String operation,
-        String volume,
-        long epoch,
-        long sizeBytes,
-        ChangeStamp stamp,
-        Optional<LogOrigin> origin,
-        Optional<Comparison> comparison,
-        Optional<Point> point,
-        Optional<String> seed) {
-      this(
-          operation,
-          volume,
-          epoch,
-          sizeBytes,
-          stamp,
-          origin,
-          comparison,
-          point,
-          seed,
-          Optional.empty());
-    }
-
-    /** For a whole image. */
-    public OpenImage(
-        String operation,
-        String volume,
-        long epoch,
-        long sizeBytes,
-        ChangeStamp stamp,
-        Optional<LogOrigin> origin) {
-      this(
-          operation,
-          volume,
-          epoch,
-          sizeBytes,
-          stamp,
-          origin,
-          Optional.empty(),
-          Optional.empty(),
-          Optional.empty());
-    }
-
     public OpenImage {
       if (sizeBytes <= 0)
         throw new IllegalArgumentException("image of %s has size %d".formatted(volume, sizeBytes));
       stamp = stamp == null ? ChangeStamp.UNKNOWN : stamp;
     }
-  }
 
-  /**
-   * The log that makes the image of a logged volume exact (rule X4). It begins at the begin cut.
-   *
-   * @param session present session of the volume's log
-   * @param begin the begin cut; it is durable before the first byte of the image is read
-   */
-  record LogOrigin(Session session, Cut begin) {
-    public LogOrigin {
-      if (begin.session() != session.number())
-        throw new IllegalArgumentException("%s is not a cut of %s".formatted(begin, session));
+    public boolean isReplica() {
+      return source instanceof ImageSource.Replica;
+    }
+
+    /** The position of the image in the volume's log; empty when reading a plain volume. */
+    public Optional<LogOrigin> origin() {
+      return switch (source) {
+        case ImageSource.Plain _ -> Optional.empty();
+        case ImageSource.Logged logged -> Optional.of(logged.origin());
+        case ImageSource.Replica replica -> Optional.of(replica.origin());
+      };
+    }
+
+    /** See {@link ImageSource.Plain#moment}; empty for other sources. */
+    public Optional<Instant> moment() {
+      return source instanceof ImageSource.Plain plain ? plain.moment() : Optional.empty();
+    }
+
+    @JsonValue
+    OpenImageFields fields() {
+      return OpenImageFields.of(this);
+    }
+
+    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+    static OpenImage of(OpenImageFields fields) {
+      return fields.toMessage();
     }
   }
 
   /**
-   * Archive to storage: write an image to this path on your node. Answered by {@link ImageResume},
-   * or by an {@link Answer} that refuses.
+   * The log that makes the image of a logged volume consistent (rule X4). That log starts at the
+   * cut {@code begin}.
+   *
+   * @param session current session of the volume's log
+   * @param begin a cut that is made durable before the first byte of the image is read
+   */
+  record LogOrigin(Session session, Cut begin) {
+    public LogOrigin {
+      if (begin.session() != session.number())
+        throw new IllegalArgumentException(
+            "cut %s does not belong to %s".formatted(begin, session));
+    }
+  }
+
+  /**
+   * Archive to storage server: write an image to this local path. Answered by {@link ImageResume},
+   * or refused with an {@link Answer}.
    *
    * @param overwrite the same as in {@link io.backstay.model.Work.Restore}
    */
@@ -174,19 +152,19 @@ public sealed interface Message {
    * Storage to archive: hold a point for this operation, and send it (rule P12). Answered by {@link
    * Reply.Done}, followed by the ranges.
    *
-   * @param from position up to which the storage already has durable data
+   * @param from resume offset; earlier data is already durable on the storage server
    */
   record OpenPoint(String operation, String volume, long gid, long from) implements Message {}
 
   /**
-   * Receiver to sender: begin at this offset. All bytes before it are durable.
+   * Receiver to sender: start at this offset. All bytes before it are durable.
    *
-   * @param committed present if this operation was already committed; then nothing needs to be sent
-   * @param begin begin cut of the partial image that is continued; present for a logged volume
-   * @param compareBelow the receiver has bytes of an earlier pass up to this position. Ranges that
-   *     are equal need not be sent again (rule X5). 0 if there are none
-   * @param base for a plain volume: the point with which the volume is compared, if its data are
-   *     not in doubt. Ranges that have not changed since then need not be read (rule V3)
+   * @param committed present if this operation was already committed, so nothing needs to be sent
+   * @param begin the cut at which the resumed partial image began; present for a logged volume
+   * @param compareBelow end of the data that the receiver has from an earlier pass, or 0 if none;
+   *     matching ranges below this offset need not be resent (rule X5)
+   * @param base for a plain volume: the point that the volume is compared with, if that point's
+   *     data is trusted. Ranges unchanged since that point need not be read (rule V3)
    */
   record ImageResume(
       long offset,
@@ -210,16 +188,16 @@ public sealed interface Message {
   }
 
   /**
-   * Receiver to sender: hashes of the data from an earlier pass (rule X5), which were read again
-   * for this. They come in address order. The receiver leaves out its holes, so a range that is
-   * before the offset of a message and was in no earlier one must be sent if it has data (rule G8).
-   * After a hole at the end comes a message without hashes, at {@link ImageResume#compareBelow}.
+   * Receiver to sender: hashes of the data from an earlier pass (rule X5), computed by rereading
+   * that data. The messages arrive in address order and skip the receiver's holes. If an omitted
+   * range contains data at the source, that range must be sent (rule G8). A trailing hole is marked
+   * by a message without hashes, at {@link ImageResume#compareBelow}.
    *
-   * @param offset a multiple of 1 MiB, except in that message
-   * @param hashes {@link ImageChunk#HASH_BYTES} for each range from there on; all zero if the range
-   *     is damaged
-   * @param checksums CRC32C of the 16 blocks of each range, 0 for a block of zeroes. Equal blocks
-   *     need not be sent (rule H4). Empty if only whole ranges are compared
+   * @param offset a multiple of 1 MiB, except in that final message
+   * @param hashes one hash of {@link ImageChunk#HASH_BYTES} per range, starting at the offset; all
+   *     zero if the range is damaged
+   * @param checksums CRC32C of the 16 blocks of each range, 0 for a block of zeroes. Matching
+   *     blocks need not be sent (rule H4). Empty if only whole ranges are compared
    */
   record ImageHashes(long offset, Bytes hashes, Bytes checksums) implements Message {
     public ImageHashes {
@@ -227,12 +205,12 @@ public sealed interface Message {
     }
   }
 
-  /** Sender to receiver: the range is equal to that in the receiver's {@link ImageHashes}. */
+  /** Sender to receiver: the range matches the receiver's hash in {@link ImageHashes}. */
   record ImageKept(long offset, int lengthBytes) implements Message {}
 
   /**
-   * Sender to receiver: one range of the image, in address order, without gaps between the ranges
-   * of one transfer.
+   * Sender to receiver: one range of the image. The ranges of a transfer are sent in address order,
+   * without gaps.
    *
    * <pre>
    *   sender                                receiver
@@ -252,8 +230,8 @@ public sealed interface Message {
    * @param dataBlocks bit i stands for the bytes from offset + i * 64 KiB; never 0
    * @param sourceHash XXH3-128 of all {@code lengthBytes} bytes of the range, including zero
    *     blocks, computed at the source (rule L10)
-   * @param sameBlocks blocks that are equal to those in the receiver's {@link ImageHashes}, and are
-   *     not sent
+   * @param sameBlocks blocks that are not sent because they match the receiver's {@link
+   *     ImageHashes}
    */
   record ImageChunk(
       long offset, int lengthBytes, int dataBlocks, Bytes sourceHash, Integer sameBlocks)
@@ -262,7 +240,7 @@ public sealed interface Message {
       this(offset, lengthBytes, dataBlocks, sourceHash, 0);
     }
 
-    /** Size of a range, for which there is one hash of the source. */
+    /** Size of a range, the unit in which source data is hashed. */
     public static final int RANGE_BYTES = 1024 * 1024;
 
     public static final int HASH_BYTES = 16;
@@ -275,13 +253,13 @@ public sealed interface Message {
         throw new IllegalArgumentException("chunk of " + lengthBytes);
       if (dataBlocks <= 0 || dataBlocks >>> Payload.blocks(lengthBytes) != 0) {
         throw new IllegalArgumentException(
-            "chunk of %d bytes with blocks %x".formatted(lengthBytes, dataBlocks));
+            "invalid chunk of %d bytes with blocks %x".formatted(lengthBytes, dataBlocks));
       }
       if (sourceHash == null || sourceHash.size() != HASH_BYTES)
-        throw new IllegalArgumentException("chunk without its source's hash");
+        throw new IllegalArgumentException("the chunk has no source hash");
     }
 
-    /** Number of payload bytes for the set bits. */
+    /** Total size of the blocks whose bits are set in {@code dataBlocks}. */
     public int payloadBytes() {
       int last = Payload.blocks(lengthBytes) - 1;
       int bytes = Integer.bitCount(dataBlocks) * Payload.CHECKSUM_BLOCK;
@@ -291,14 +269,14 @@ public sealed interface Message {
   }
 
   /**
-   * Sender to receiver: zeroes. The offset is a multiple of 1 MiB. So is the length, unless it
-   * reaches the end of the image.
+   * Sender to receiver: a range of zeroes. Offset and length are multiples of 1 MiB, except for the
+   * length of a range that ends the image.
    */
   record ImageZeroes(long offset, long lengthBytes) implements Message {
     public ImageZeroes {
       if (offset < 0 || offset % ImageChunk.RANGE_BYTES != 0 || lengthBytes < 1) {
         throw new IllegalArgumentException(
-            "zeroes of %d bytes at %d".formatted(lengthBytes, offset));
+            "invalid range of zeroes: %d bytes at offset %d".formatted(lengthBytes, offset));
       }
     }
   }
@@ -310,7 +288,7 @@ public sealed interface Message {
    * Sender to receiver: the image is complete.
    *
    * @param bytesSent payload bytes of all passes of the operation
-   * @param bytesResent bytes among them that were sent again
+   * @param bytesResent how many of those bytes were resent
    * @param end present for a logged volume: a cut after the last read (rule X4)
    */
   record ImageEnd(Point.Proof proof, long bytesSent, long bytesResent, Optional<Cut> end)
@@ -326,128 +304,123 @@ public sealed interface Message {
   // ---- the log of a volume, storage to proxy (rule X1)
 
   /**
-   * Storage to proxy: begin the transfer of a volume's log. Refused by an {@link Answer}, or
+   * Storage to proxy: start the transfer of a volume's log. Refused by an {@link Answer}, or
    * answered by {@link WlogReady}.
    *
    * <pre>
    *   storage                                 proxy
-   *   OpenWlog ----------------------------->  the newer record of both is kept by both (rule M3)
+   *   OpenWlog ----------------------------->  both sides keep the newer record (rule M3)
    *            <-----------------------------  WlogReady
-   *   WlogInterval, WlogPacks ... ---------->  compared with its checksums, made a wdiff
+   *   WlogInterval, WlogPacks ... ---------->  checksums verified, converted to a wdiff
    *   WlogInterval, WlogPacks ... ---------->  wdiff and sidecar durable
-   *            <-----------------------------  WlogStored: may be let go of
+   *            <-----------------------------  WlogStored: the log may be released
    *   WlogIdle ----------------------------->  nothing was written since
    *            <-----------------------------  WlogArchived: all archives have it
    * </pre>
    *
-   * <p>Each interval begins at a cut and ends at the next one; the first one at the oldest cut that
-   * was not sent. Several intervals may be sent before the first one is answered. They are answered
-   * in order.
+   * <p>Each interval begins at a cut and ends at the next one; the first interval begins at the
+   * oldest unsent cut. Several intervals may be sent before the first one is answered. They are
+   * answered in order.
    *
-   * @param record newest signed record that the storage has
-   * @param salt of the session's checksums
+   * @param record the storage's newest signed record
+   * @param salt salt of the session's checksums
    */
   record OpenWlog(Signed record, Session session, int salt, int blockBytes) implements Message {}
 
   /**
-   * @param newer the proxy's record, if it is newer; the storage then uses it
+   * @param newer the proxy's record, if it is newer; the storage server adopts it
    */
   record WlogReady(Optional<Signed> newer) implements Message {}
 
   /**
-   * Announces the log from one cut to the next, which follows in {@link WlogPacks}. None follow if
-   * both cuts have the same lsid.
+   * Announces the log between two consecutive cuts. The data follows in {@link WlogPacks}; no packs
+   * follow if both cuts have the same lsid.
    */
   record WlogInterval(Cut begin, Cut end) implements Message {
     public WlogInterval {
       if (begin.session() != end.session() || begin.gid() >= end.gid() || begin.lsid() > end.lsid())
-        throw new IllegalArgumentException("no interval from %s to %s".formatted(begin, end));
+        throw new IllegalArgumentException("invalid interval from %s to %s".formatted(begin, end));
     }
   }
 
-  /** The payload contains complete packs of the interval. The first one begins at that lsid. */
+  /** The payload contains complete packs of the interval, starting at {@code lsid}. */
   record WlogPacks(long lsid) implements Message {}
 
-  /** The wdiff that ends at that cut is durable at the proxy. */
+  /** The wdiff that ends at the given cut is durable at the proxy. */
   record WlogStored(int session, long gid) implements Message {}
 
-  /** All archives of the volume have stored the data up to that cut durably. */
+  /** All of the volume's archives have durably stored the data up to the given cut. */
   record WlogArchived(int session, long gid) implements Message {}
 
-  /** At that time, the cut was still the newest one, and nothing had been written after it. */
+  /** At time {@code at}, this cut was still the newest, and nothing had been written after it. */
   record WlogIdle(int session, long gid, Instant at) implements Message {}
 
   // ---- the diffs of a volume, proxy to archive (rule X2)
 
   /**
-   * Proxy to archive: begin the transfer of a volume's diffs. Refused by an {@link Answer}, or
+   * Proxy to archive: start the transfer of a volume's diffs. Refused by an {@link Answer}, or
    * answered by {@link WdiffsReady}.
    *
    * <pre>
    *   proxy                                   archive
-   *   OpenWdiffs --------------------------->  the newer record of both is kept by both (rule M3)
+   *   OpenWdiffs --------------------------->  both sides keep the newer record (rule M3)
    *            <-----------------------------  WdiffsReady
-   *   WdiffOffer --------------------------->  do I want it?
+   *   WdiffOffer --------------------------->  decides whether to accept it
    *            <-----------------------------  WdiffVerdict: accept, or why not
-   *   WdiffPiece ... ----------------------->  sidecar synced, then the wdiff's rename (rule X3)
+   *   WdiffPiece ... ----------------------->  sidecar synced, then wdiff renamed (rule X3)
    *            <-----------------------------  WdiffVerdict: have-it
    *   WdiffIdle ---------------------------->  nothing was written since
    * </pre>
    *
-   * <p>Offers are answered in order; the pieces of accepted ones follow in the order of the offers.
+   * <p>Offers are answered in order; the pieces of accepted diffs follow in the order of the
+   * offers.
    */
   record OpenWdiffs(Signed record) implements Message {}
 
   /**
-   * @param newer the archive's record, if it is newer; the proxy then uses it
+   * @param newer the archive's record, if it is newer; the proxy adopts it
    */
   record WdiffsReady(Optional<Signed> newer) implements Message {}
 
   /**
-   * @param sidecar of the offered wdiff, in the file format of {@link
+   * @param sidecar sidecar of the offered wdiff, in the file format of {@link
    *     io.backstay.wdiff.DiffSidecar}
    */
   record WdiffOffer(Bytes sidecar) implements Message {}
 
   /**
-   * The payload contains the wdiff's bytes from that offset on. All pieces except the last one
-   * consist of whole blocks of 64 KiB.
+   * The payload contains the wdiff's bytes starting at {@code offset}. All pieces except the last
+   * consist of whole 64 KiB blocks.
    */
   record WdiffPiece(long offset) implements Message {}
 
-  /** The archive's answer to the oldest offer without a final answer. */
+  /** The archive's verdict on the oldest offer that is still pending. */
   record WdiffVerdict(int session, long gid, Verdict verdict, String found) implements Message {
-    /** Rule X2. */
+    /** The possible verdicts (rule X2). */
     public enum Verdict {
-      /** Send it. */
+      /** The archive wants the diff; send it. */
       ACCEPT,
       /**
-       * The diff is durable at the archive, with the same session, gids and lsids. The proxy may
-       * delete it.
+       * The diff (same session, gids, lsids) is durable at the archive. The proxy may delete it.
        */
       HAVE_IT,
       /**
-       * The archive has the same gids with other lsids. The proxy keeps the diff, and a person must
-       * examine it.
+       * The archive has the same gids with different lsids. The proxy keeps the diff, and an
+       * operator must examine it.
        */
       GID_CONFLICT,
-      /**
-       * The session of the diff has ended. The proxy puts the diff aside, and does not delete it.
-       */
+      /** The diff's session has ended. The proxy quarantines the diff instead of deleting it. */
       CLOSED_SESSION,
-      /**
-       * The archive has received a newer record (rule M3). Offer the diff again in a new
-       * conversation.
-       */
+      /** The archive has a newer record (rule M3). Offer the diff again in a new conversation. */
       NEWER_RECORD,
-      /** The volume does not accept diffs now. Try again later. */
+      /** The volume is not accepting diffs at the moment. Retry later. */
       STOPPED,
-      /** The volume at the archive is smaller (rule L9). Try again later. */
+      /** The archive's copy of the volume is too small for this diff (rule L9). Retry later. */
       TOO_SMALL,
       UNKNOWN_VOLUME,
-      /** The archive has no space left. Try again later. */
+      /** The archive has no space left. Retry later. */
       NO_SPACE,
-      /** The received data do not match the offer. Send them again. */
+      /** The received data does not match the offer. Resend it. */
       DAMAGED;
 
       @JsonValue
@@ -457,10 +430,10 @@ public sealed interface Message {
     }
   }
 
-  /** Like {@link WlogIdle}, after everything up to that cut was answered. */
+  /** Like {@link WlogIdle}; sent once all offers up to the given cut have been answered. */
   record WdiffIdle(int session, long gid, Instant at) implements Message {}
 
-  /** For the error about an unexpected message. */
+  /** Describes this message in an "unexpected message" error. */
   default String words() {
     return this instanceof Answer answer ? answer.reply().words() : getClass().getSimpleName();
   }

@@ -9,16 +9,16 @@ public interface Network {
    * Connects and authenticates within the implementation's time limit.
    *
    * @param address {@code host:port}
-   * @throws NobodyListensException only if no process listens there; other IOExceptions contain the
-   *     address and the cause, too
+   * @throws NobodyListensException only if no process is listening at the address. Any other
+   *     failure is an IOException that names the address and the cause
    */
   Channel connect(String address) throws IOException;
 
-  /** Accepts connections at {@code host:port} until closed. Port 0 selects any free one. */
+  /** Accepts connections at {@code host:port} until closed. Port 0 selects any free port. */
   Listener listen(String address) throws IOException;
 
   interface Listener extends Closeable {
-    /** The address at which it listens, with the real port. */
+    /** The listening address, with the actual port. */
     String address();
 
     /**

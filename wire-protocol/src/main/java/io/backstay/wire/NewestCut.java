@@ -4,6 +4,6 @@ import io.backstay.model.Cut;
 import java.util.Optional;
 
 /**
- * @param cut empty if no data of that log are stored here
+ * @param cut empty if the server has no data from the sender's log
  */
 public record NewestCut(Optional<Cut> cut) implements Reply.Compared {}

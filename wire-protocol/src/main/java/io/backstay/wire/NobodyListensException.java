@@ -5,8 +5,9 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
- * The host answered that no process listens at the address. After any other failure to connect, the
- * server may still be running: it may hang, be disconnected, or not accept our certificate.
+ * The host reported that no process is listening at the address. After any other connection
+ * failure, the server may still be running: it may be hung, disconnected, or rejecting our
+ * certificate.
  */
 public final class NobodyListensException extends ConnectException {
   private static final long serialVersionUID = 1;
@@ -15,7 +16,7 @@ public final class NobodyListensException extends ConnectException {
     super(message);
   }
 
-  /** Whether this is the cause of the failure. */
+  /** Whether this exception is among the causes of the failure. */
   public static boolean isCauseOf(Throwable failure) {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
         .anyMatch(NobodyListensException.class::isInstance);

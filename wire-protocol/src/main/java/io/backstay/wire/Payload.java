@@ -6,9 +6,9 @@ import java.util.zip.CRC32C;
 
 /**
  * Bulk data of a frame with one CRC32C per {@link #BLOCK_BYTES}. The checksums are computed once,
- * when the data are read from the volume. They are sent with the data, the receiver verifies them
- * before it uses the data, and the archive stores them with its image. So the same checksum
- * protects the data from the source's memory to the archive's disk.
+ * when the data is read from the volume. They travel with the data, are verified before the
+ * receiver uses it, and are stored with the archive's image. The same checksum therefore protects
+ * the data from the source's memory to the archive's disk.
  *
  * <p>A payload must be closed exactly once, by its last user.
  */
@@ -41,14 +41,12 @@ public final class Payload implements AutoCloseable {
     return new Payload(bytes.slice(), checksumsOf(bytes), release);
   }
 
-  /**
-   * Creates a payload from received data. The checksums are those of the sender, and not verified
-   * yet.
-   */
+  /** Wraps received data and the sender's checksums. Does not verify the checksums. */
   public static Payload received(ByteBuffer bytes, int[] checksums, Runnable release) {
     if (checksums.length != blocks(bytes.remaining())) {
       throw new IllegalArgumentException(
-          "%d checksums for a payload of %d bytes".formatted(checksums.length, bytes.remaining()));
+          "%d checksums do not match a payload of %d bytes"
+              .formatted(checksums.length, bytes.remaining()));
     }
     return new Payload(bytes.slice(), checksums.clone(), release);
   }
@@ -72,7 +70,7 @@ public final class Payload implements AutoCloseable {
     return checksums;
   }
 
-  /** A view of all bytes with its own position. */
+  /** A view of all the bytes, with an independent position. */
   public ByteBuffer bytes() {
     return bytes.duplicate();
   }

@@ -4,12 +4,12 @@ import io.backstay.model.ServerRecord;
 import java.util.Collection;
 
 /**
- * Versions of the protocol. Each release supports N and N-1 (rule K7). This is the first one, so
- * both are 1.
+ * Versions of the protocol. Each release supports N and N-1 (rule K7). This is the first version,
+ * so both are 1.
  *
- * <p>A release raises {@link #VERSION_MAX} if it brings something that an older server does not
- * understand: a role, a command, a workflow, a field that must not be ignored, a file format. It
- * must not use that before {@link #inUse} has reached the new version (rule N12).
+ * <p>A release raises {@link #VERSION_MAX} if it introduces something that an older server does not
+ * understand: a role, a command, a workflow, a field that must not be ignored, a file format. The
+ * release must not use the new feature until {@link #inUse} has reached the new version (rule N12).
  */
 public final class Protocol {
   public static final int VERSION_MIN = 1;
@@ -18,8 +18,9 @@ public final class Protocol {
   private Protocol() {}
 
   /**
-   * The version that the whole group uses. An operator raises it after all servers have the same
-   * release: {@code host upgrade --finish}. Until then, each of them can go back to the former one.
+   * The version that the whole group uses. An operator raises this version with {@code host upgrade
+   * --finish} once all servers run the same release. Until then, each server can be rolled back to
+   * the previous release.
    *
    * @param servers all records of the catalog
    */

@@ -5,16 +5,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Archive to archive: ask for blocks of 64 KiB that are damaged at the asking archive (rule P19).
+ * Archive to archive: ask for intact copies of the sender's damaged 64 KiB blocks (rule P19).
  * Answered by {@link StoredBlocks}.
  *
- * @param gid of the point whose image is damaged, or of the end of the damaged diff
+ * @param gid the gid of the damaged image, or the end gid of the damaged diff
  * @param diff name of the sidecar of a damaged diff; empty if an image is damaged
- * @param offsets of the blocks in the image or the diff
+ * @param offsets positions of the blocks in the image or the diff
  */
 public record ReadBlocks(String volume, long gid, Optional<String> diff, List<Long> offsets)
     implements Command.Comparing {
-  /** Maximum number in one answer. */
+  /** Maximum number of commands in one reply. */
   public static final int BLOCKS_MAX = 8;
 
   public ReadBlocks {
@@ -23,6 +23,7 @@ public record ReadBlocks(String volume, long gid, Optional<String> diff, List<Lo
     if (offsets.size() > BLOCKS_MAX
         || offsets.stream().anyMatch(at -> at < 0 || at % Payload.CHECKSUM_BLOCK != 0))
       throw new IllegalArgumentException(
-          "at most %d blocks of 64 KiB are read at a time, not %s".formatted(BLOCKS_MAX, offsets));
+          "at most %d blocks of 64 KiB can be read at a time; got %s"
+              .formatted(BLOCKS_MAX, offsets));
   }
 }

@@ -14,16 +14,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What an operator deleted and an archive can bring back: a cleared volume, or a single point (rule
- * U13).
+ * A cleared volume or a deleted point that an archive can still recover (rule U13).
  *
- * @param gid of the point; empty for a whole volume
- * @param copy name under which the points of a cleared volume can be restored now, such as
- *     "vol0~2026-12-23"; for a point, the volume
- * @param deleted time when that happened
- * @param until then, it is deleted for good; earlier if the disk is full
- * @param newestPoint time of the point, or of the volume's newest one
- * @param storedBytes disk space that it needs; empty if not known now
+ * @param gid gid of the point; empty for a whole volume
+ * @param copy name under which the points of a cleared volume can now be restored, such as
+ *     "vol0~2026-12-23"; for a point, the volume name
+ * @param deleted when the operator deleted it
+ * @param until when it is purged; earlier if the disk is full
+ * @param newestPoint time of the point, or of the volume's newest point
+ * @param storedBytes disk space that it uses; empty if currently unknown
  */
 public record Recoverable(
     String volume,
@@ -36,14 +35,14 @@ public record Recoverable(
     Optional<Long> storedBytes) {
 
   /**
-   * All that can be brought back, the newest first.
+   * Everything that can be recovered, newest first.
    *
-   * @param answers by server
+   * @param answers replies by server name
    */
   public static List<Recoverable> in(Map<String, Reply.Volumes> answers) {
     List<Recoverable> all = new ArrayList<>();
-    answers.forEach((server, its) -> {
-      for (Reply.VolumeFacts facts : its.volumes())
+    answers.forEach((server, answer) -> {
+      for (Reply.VolumeFacts facts : answer.volumes())
         for (Reply.Deleted deleted :
             facts.archive().map(Reply.ArchiveFacts::deleted).orElse(List.of()))
           all.add(of(server, facts.volume(), deleted));
@@ -53,10 +52,7 @@ public record Recoverable(
     return all;
   }
 
-  /**
-   * The cleared volume that has this name: that of the volume, or of the copy. If the name was
-   * cleared several times, the newest.
-   */
+  /** The most recently cleared volume whose name or copy name matches. */
   public static Optional<Recoverable> volume(List<Recoverable> newestFirst, String name) {
     return newestFirst.stream()
         .filter(one -> one.gid().isEmpty())
@@ -77,11 +73,11 @@ public record Recoverable(
   }
 
   /**
-   * The record of a copy that an archive has put aside, under the name of the copy. The catalog may
-   * not know the volume any more, or have another one with its name.
+   * Looks up a cleared volume's record by the name of its retained copy. The catalog may no longer
+   * know the volume, or may have another volume with the same name.
    *
-   * @return empty only if every archive says that it has no such copy
-   * @throws UnreachableException if only an archive that cannot answer now may have it
+   * @return empty only if every archive reports that it has no such copy
+   * @throws UnreachableException if no reachable archive has the copy but an unreachable one might
    */
   public static Optional<ProtectionRecord> record(Servers servers, String copy)
       throws IOException, InterruptedException {
@@ -96,7 +92,7 @@ public record Recoverable(
           throw new UnreachableException(
               "%s: %s".formatted(archive.name(), refused.refusal().message()), null);
       } catch (UnreachableException e) {
-        unanswered = Optional.of(e); // Another archive may have it, too.
+        unanswered = Optional.of(e); // Another archive may also have the copy.
       }
     }
     if (unanswered.isPresent()) throw unanswered.get();

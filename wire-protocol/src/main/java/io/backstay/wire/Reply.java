@@ -28,7 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 
-/** The answer to a {@link Command}. */
+/** The response to a {@link Command}. */
 public sealed interface Reply {
   record Done() implements Reply {}
 
@@ -42,11 +42,11 @@ public sealed interface Reply {
   }
 
   /**
-   * @param certificateExpiry time when this server's certificate expires
-   * @param disk disk with the server's data
-   * @param catalog state of the catalog that it knows; empty if it knows none
-   * @param copies servers of other hosts of which an older copy was here
-   * @param stability crashes on its host, and their consequences
+   * @param certificateExpiry when this server's certificate expires
+   * @param disk the disk that holds the server's data
+   * @param catalog the catalog state known to this server; empty if none
+   * @param copies outdated clones of remote servers, as detected by this server
+   * @param stability crashes on this server's host, and their consequences
    */
   record ServerFacts(
       String name,
@@ -76,11 +76,11 @@ public sealed interface Reply {
   }
 
   /**
-   * Another process has sent more signs of life for the same server (rule N6).
+   * Another process is running as the same server and has a higher heartbeat count (rule N6).
    *
-   * @param refusal {@code starting} if it is not known yet whether that one still lives, {@code
-   *     already-running} if it does
-   * @param proof its newest sign
+   * @param refusal {@code already-running} if that process is alive, {@code starting} if this is
+   *     not yet known
+   * @param proof that process's newest heartbeat
    */
   record OtherLives(Refusal refusal, Command.SignOfLife proof) implements Reply {
     public OtherLives {
@@ -90,20 +90,22 @@ public sealed interface Reply {
   }
 
   /**
-   * Another machine has the identity of a server, such as a copy of its virtual machine (rule N6).
+   * A second host, such as a cloned virtual machine, is using a server's identity (rule N6).
    *
-   * @param address of that machine
-   * @param stopped when the older copy was told to stop
+   * @param address address of that host
+   * @param stopped when the older instance was told to stop
    */
   record OlderCopy(String server, String address, Instant stopped) {}
 
   /**
-   * @param trouble reason why the worker cannot work for Temporal
-   * @param stuck runs that do not continue by themselves
+   * @param trouble why the worker cannot process Temporal tasks
+   * @param stuck runs that will not continue without intervention
    */
   record WorkerFacts(Optional<String> trouble, List<StuckRun> stuck, Boolean isCutOff)
       implements Reply {
-    /** {@code isCutOff} says that Temporal did not answer the worker just now; null means false. */
+    /**
+     * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
+     */
     public WorkerFacts {
       isCutOff = Boolean.TRUE.equals(isCutOff);
       stuck = List.copyOf(stuck);
@@ -118,8 +120,8 @@ public sealed interface Reply {
    * A server's facts about a volume.
    *
    * @param state from the server's state table: CLEAR, READY, SYNC_READY, ARCHIVED and so on
-   * @param running kinds of the operations that run on it now
-   * @param log present for a storage that serves the volume
+   * @param running kinds of the operations currently running on the volume
+   * @param log present for the volume's storage server
    * @param spool present for a proxy
    * @param archive present for an archive
    */
@@ -144,7 +146,7 @@ public sealed interface Reply {
       return troubles.stream().filter(one -> List.of(kinds).contains(one.kind())).findFirst();
     }
 
-    /** The newest restorable point, if this is an archive. */
+    /** The newest restorable point, if the server is an archive. */
     public Optional<Point> newest() {
       return archive.flatMap(ArchiveFacts::newest);
     }
@@ -163,10 +165,10 @@ public sealed interface Reply {
    *
    * @param newest newest restorable point
    * @param chain present for a logged volume
-   * @param storedBytes disk space of its images and diffs; empty if not known now
-   * @param proven time of the newest point that was compared with the source and found equal
-   * @param damage description of damaged data that new points need; empty if no damage is known
-   * @param deleted what an operator deleted and can be brought back: the volume, or some points
+   * @param storedBytes disk space of its images and diffs; empty if currently unknown
+   * @param proven time of the newest point that was verified against the source
+   * @param damage describes any damage that affects new points; empty if no damage is known
+   * @param deleted the deleted volume or points that can still be recovered
    */
   record ArchiveFacts(
       Optional<Point> newest,
@@ -176,14 +178,6 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Deleted> deleted,
       RetentionFacts retention) {
-    /** For an archive without known damage. */
-    public ArchiveFacts(
-        Optional<Point> newest,
-        Optional<ChainFacts> chain,
-        Optional<Long> storedBytes,
-        Optional<Instant> proven) {
-      this(newest, chain, storedBytes, proven, Optional.empty(), List.of(), RetentionFacts.NONE);
-    }
 
     public ArchiveFacts {
       retention = retention == null ? RetentionFacts.NONE : retention;
@@ -194,9 +188,9 @@ public sealed interface Reply {
   /**
    * The retention of a volume at an archive.
    *
-   * @param policy the volume's own one
-   * @param automaticFrom from then on, the archive's automatic schedule applies it (rule G4)
-   * @param formerUntil until then, a replaced policy still keeps its points (rule U13)
+   * @param policy the volume's own policy
+   * @param automaticFrom when the archive's automatic schedule starts to apply the policy (rule G4)
+   * @param formerUntil until this time, the previous policy still protects its points (rule U13)
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
   record RetentionFacts(
@@ -210,8 +204,8 @@ public sealed interface Reply {
   /**
    * A volume or a point that an operator deleted. See {@link Recoverable}.
    *
-   * @param gid of the point; empty for the volume
-   * @param until then, it is deleted for good; earlier if the disk is full
+   * @param gid gid of the point; empty for the volume
+   * @param until when it is purged; earlier if the disk is full
    */
   record Deleted(
       Optional<Long> gid,
@@ -223,13 +217,13 @@ public sealed interface Reply {
   /**
    * A proxy's facts about a volume.
    *
-   * @param diffs number of diffs that some archive does not have yet
-   * @param receivedGid newest gid that it has stored durably; empty if there was none since its
-   *     start
-   * @param putAside number of diffs that an archive has refused for good, kept for analysis (rule
-   *     X2)
-   * @param taking number of the session whose log it is receiving; empty if it receives none
-   * @param secondsToFull time until the proxy has no room for more diffs, at the present rate
+   * @param diffs number of diffs not yet delivered to every archive
+   * @param receivedGid newest gid that the proxy has stored durably; empty if it has stored none
+   *     since it started
+   * @param putAside number of diffs quarantined for analysis because an archive permanently refused
+   *     them (rule X2)
+   * @param taking the session whose log the proxy is receiving; empty if none
+   * @param secondsToFull time until the proxy has no space for more diffs, at the current rate
    */
   record SpoolFacts(
       int diffs,
@@ -247,9 +241,10 @@ public sealed interface Reply {
   /**
    * The transfer of a volume's diffs to one archive.
    *
-   * @param diffs number of diffs that it does not have yet, as far as this proxy knows
-   * @param oldest time of the oldest one
-   * @param failingSince first failure since it last accepted a diff; walb's wdiff-send-error
+   * @param diffs number of diffs that the archive does not have yet, as far as this proxy knows
+   * @param oldest time of the oldest such diff
+   * @param failingSince time of the first failure since the archive last accepted a diff;
+   *     corresponds to walb's wdiff-send-error
    */
   record Delivery(
       String archive,
@@ -262,14 +257,14 @@ public sealed interface Reply {
   /**
    * An archive's facts about the diffs of a logged volume.
    *
-   * @param session present session; empty before the first image is complete
-   * @param pending numbers of later sessions whose diffs it already stores (rule M2)
+   * @param session current session; empty before the first image is complete
+   * @param pending later sessions for which the archive already stores diffs (rule M2)
    * @param diffBytes size of all diffs
    * @param latestGid end of the unbroken chain, clean or not
-   * @param upToDateAt time of the newest state of the source that this archive can certainly
-   *     restore; empty if nothing is restorable
-   * @param missing reason why the chain ends although later diffs are here: the gids of the gap, or
-   *     the damaged diff
+   * @param upToDateAt time of the newest state that this archive can certainly restore; empty if
+   *     nothing is restorable
+   * @param missing why the chain ends even though later diffs exist: the gids of the gap, or the
+   *     damaged diff
    * @param imageComing whether the archive is receiving an image
    */
   record ChainFacts(
@@ -287,26 +282,27 @@ public sealed interface Reply {
   }
 
   /**
-   * A storage's facts about the log of a volume that it serves.
+   * A storage server's facts about a volume's log.
    *
    * @param nbdUri address for clients
-   * @param usedBytes log that is not released yet
-   * @param capacityBytes maximum of {@code usedBytes}
-   * @param bytesPerSecond recent growth of the log
-   * @param notDurableBytes newest log, which is not durable yet
-   * @param notWrittenBytes newest log, which may not be on the data device yet
-   * @param secondsToFull time until the log is full at the present rate; empty if it does not fill
+   * @param usedBytes size of the log that is not yet released
+   * @param capacityBytes upper limit for {@code usedBytes}
+   * @param bytesPerSecond recent growth rate of the log
+   * @param notDurableBytes size of the newest log data that is not yet durable
+   * @param notWrittenBytes size of the newest log data that may not be on the data device yet
+   * @param secondsToFull time until the log is full at the current rate; empty if it is not filling
+   *     up
    * @param session number of the log's session (rule M2)
-   * @param protectedNow whether the log is kept for an archive, and cuts are made
-   * @param givenUp when log was discarded because the log was full (rule L6)
+   * @param protectedNow whether the log is retained for an archive and cuts are made
+   * @param givenUp when log data was discarded because the log was full (rule L6)
    * @param cuts number of stored cuts of this session
-   * @param newestCut of this session
-   * @param firstGid first gid of this session; empty if it is local
-   * @param givenUpFrom lsid from which on log was discarded; later cuts are restorable only if a
-   *     proxy or an archive has that log
-   * @param clients connected NBD clients, described for people
-   * @param putBack description of log that other servers have and the storage lacks, because its
-   *     disk is an older copy (rule P3)
+   * @param newestCut newest cut of this session
+   * @param firstGid first gid of this session; empty for a local session
+   * @param givenUpFrom first discarded lsid; later cuts are restorable only if a proxy or an
+   *     archive has that part of the log
+   * @param clients connected NBD clients, in human-readable form
+   * @param putBack describes log data that the storage server lost in a disk rollback but other
+   *     servers still have (rule P3)
    */
   record LogFacts(
       String nbdUri,
@@ -326,40 +322,6 @@ public sealed interface Reply {
       Optional<Long> givenUpFrom,
       List<String> clients,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> putBack) {
-    /** For a log without problems, of which only the session number is known. */
-    public LogFacts(
-        String nbdUri,
-        long usedBytes,
-        long capacityBytes,
-        long bytesPerSecond,
-        long notDurableBytes,
-        long notWrittenBytes,
-        Optional<Long> secondsToFull,
-        int session,
-        boolean protectedNow,
-        Optional<Instant> givenUp,
-        int cuts,
-        Optional<Cut> newestCut,
-        Optional<ShippingFacts> shipping) {
-      this(
-          nbdUri,
-          usedBytes,
-          capacityBytes,
-          bytesPerSecond,
-          notDurableBytes,
-          notWrittenBytes,
-          secondsToFull,
-          session,
-          protectedNow,
-          givenUp,
-          cuts,
-          newestCut,
-          shipping,
-          Optional.empty(),
-          Optional.empty(),
-          List.of(),
-          Optional.empty());
-    }
 
     public LogFacts {
       clients = clients == null ? List.of() : List.copyOf(clients);
@@ -367,15 +329,16 @@ public sealed interface Reply {
   }
 
   /**
-   * The transfer of the log to the proxies (rule X1); present while it is kept for an archive.
+   * The transfer of the log to the proxies (rule X1); present while the log is retained for an
+   * archive.
    *
-   * @param proxy proxy that receives the log now; empty if none does
+   * @param proxy proxy currently receiving the log; empty if none
    * @param unsentBytes durable log that no proxy has stored
-   * @param unarchivedBytes durable log that is not known to be at all archives
+   * @param unarchivedBytes durable log that is not known to have reached all archives
    * @param sent newest cut that a proxy has
-   * @param failingSince when proxies stopped accepting it; {@code trouble} is the reason
+   * @param failingSince when proxies stopped accepting the log; {@code trouble} is the reason
    * @param oldestUnsent time of the oldest write that no proxy has; empty if none is known
-   * @param letGoGid log up to this gid was sent and released, so it cannot be sent again
+   * @param letGoGid the log up to this gid was sent and released, so it cannot be sent again
    */
   record ShippingFacts(
       Optional<String> proxy,
@@ -419,7 +382,7 @@ public sealed interface Reply {
   }
 
   /**
-   * @param user description of another user of the path, if the command named a volume
+   * @param user who uses the path, other than the volume; set only if the command named a volume
    */
   record DeviceFound(DeviceFacts facts, SourceIdentity source, Optional<String> user)
       implements Reply {
@@ -432,9 +395,9 @@ public sealed interface Reply {
   record OwnPlace(String data, String log) implements Reply {}
 
   /**
-   * @param more whether there are more points after the last one; if the newest were asked for,
-   *     before the first one
-   * @param count number of all points of the volume
+   * @param more whether there are more points: later ones, or earlier ones if the newest points
+   *     were requested
+   * @param count total number of points of the volume
    */
   record Points(List<Point> points, Boolean more, Optional<Integer> count) implements Reply {
     public Points {
@@ -444,13 +407,9 @@ public sealed interface Reply {
     public Points(List<Point> points, boolean more) {
       this(points, more, Optional.empty());
     }
-
-    public Points(List<Point> points) {
-      this(points, false);
-    }
   }
 
-  /** The number and the first gid with which storage and archive begin the session. */
+  /** The session number and first gid agreed between the storage server and the archive. */
   record SessionAgreed(int number, long firstGid) implements Reply {}
 
   record Exports(List<ExportFacts> exports) implements Reply {}
@@ -469,13 +428,13 @@ public sealed interface Reply {
   record Reserved(Reservation reservation) implements Reply {}
 
   /**
-   * @param grant empty until an operator has permitted it
+   * @param grant empty until an operator has given permission
    */
   record Granted(Optional<Signed> grant) implements Reply {}
 
   /**
-   * The catalog without the records and paths of its volumes, which the asking server already has.
-   * They are nearly all of its bytes and rarely change (rule G9).
+   * The catalog minus the volume records and paths. The caller already has those; they are large
+   * and rarely change (rule G9).
    */
   record SameVolumes(CatalogRecords rest) implements Reply {
     public SameVolumes {
@@ -488,9 +447,9 @@ public sealed interface Reply {
    *
    * @param mark state of the catalog, to recognise newer copies (rule J3)
    * @param serverVersions versions for {@link Command.WriteServer}, by server name
-   * @param schedules included, so that a new catalog can begin with a copy
-   * @param paths that operators have permitted for volumes (rule U2)
-   * @param proof the mark, signed by the catalog, so that servers can show it later (rule U9)
+   * @param schedules included so that a new catalog can start from a copy
+   * @param paths the path permissions of the volumes (rule U2)
+   * @param proof the mark, signed by the catalog, so that servers can present it later (rule U9)
    */
   record CatalogRecords(
       CatalogMark mark,
@@ -524,15 +483,6 @@ public sealed interface Reply {
         CatalogMark mark,
         String group,
         List<ServerRecord> servers,
-        List<Signed> protections,
-        List<Reservation> reservations) {
-      this(mark, group, servers, Map.of(), protections, reservations, List.of());
-    }
-
-    public CatalogRecords(
-        CatalogMark mark,
-        String group,
-        List<ServerRecord> servers,
         Map<String, Long> serverVersions,
         List<Signed> protections,
         List<Reservation> reservations,
@@ -550,7 +500,7 @@ public sealed interface Reply {
           Optional.empty());
     }
 
-    /** Equal for two states if their volumes have the same records and paths. */
+    /** A hash of all volumes' records and paths, for comparing two states of the catalog. */
     public String hashOfVolumes() {
       return Cbor.hash(List.of(protections, paths));
     }
@@ -589,8 +539,8 @@ public sealed interface Reply {
   /**
    * Answers {@link DqliteCommand.FindDqlite}.
    *
-   * @param path real path of the directory, if the requested one is a link
-   * @param state value that changes with each write of the node
+   * @param path the directory's real path, with links resolved
+   * @param state a value that changes whenever the node writes
    */
   record DqliteFound(String path, String state, List<NodeHome.StoredFile> files) implements Reply {
     public DqliteFound {
@@ -605,7 +555,7 @@ public sealed interface Reply {
   sealed interface Compared extends Reply
       permits LastWritten, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
 
-  /** What a removal would do. It has no points if the volume has no retention policy. */
+  /** What a removal would do. Lists no points if the volume has no retention policy. */
   record Fates(RemovalSummary summary) implements Reply {
     /** See {@link RemovalSummary#of}. */
     public static Fates from(long gid, Iterable<RemovalDecision> all) {
@@ -613,7 +563,7 @@ public sealed interface Reply {
     }
   }
 
-  /** For the error about an unexpected reply. */
+  /** Describes this reply in an "unexpected reply" error. */
   default String words() {
     return this instanceof Refused refused
         ? "a refusal: " + refused.refusal().message()

@@ -1,58 +1,58 @@
 package io.backstay.wire;
 
 /**
- * A problem of one volume, as a server reports it.
+ * A problem with one volume, as reported by a server.
  *
- * @param kind used for decisions of programs
- * @param found details for people, without advice, because the diagnosis adds the remedy
+ * @param kind machine-readable category
+ * @param found human-readable details, without advice, because the diagnosis adds the remedy
  */
 public record ReportedProblem(Kind kind, String found) {
-  /** Storages use the first ones, archives those from {@link #DAMAGED} on. */
+  /** Storage servers report the kinds before {@link #DAMAGED}; archives report the rest. */
   public enum Kind {
-    /** A restore in place is running. */
+    /** An in-place restore is running. */
     RESTORING,
-    /** A restore in place ended before the volume was complete (rule P12). */
+    /** An in-place restore stopped before the volume was complete (rule P12). */
     RESTORE_UNFINISHED,
-    /** Nothing is at the path of the data. */
+    /** Nothing exists at the data path. */
     DEVICE_GONE,
-    /** Another file or device is at the path of the data. */
+    /** A different file or device is at the data path. */
     OTHER_DEVICE,
-    /** The device of a plain volume is longer than the volume. */
+    /** A plain volume's device is larger than the volume. */
     DEVICE_LONGER,
-    /** The device of a plain volume is shorter than the volume. */
+    /** A plain volume's device is smaller than the volume. */
     DEVICE_SHORTER,
     /** The device cannot be examined, or writes to it fail. */
     DEVICE_FAILS,
-    /** A file of the volume was deleted, and exists only until the storage closes it. */
+    /** A volume file was deleted; its data will be lost when the storage server closes the file. */
     FILE_DELETED,
-    /** Nothing is at the path of the log. */
+    /** Nothing exists at the log path. */
     LOG_GONE,
-    /** Acknowledged writes may be lost, and nobody has accepted that yet (rule L2). */
+    /** Acknowledged writes may be lost, and no operator has accepted the loss yet (rule L2). */
     WRITES_MISSING,
-    /** The storage's disk is an older copy (rule P3). */
+    /** The storage server's disk was rolled back to an older copy (rule P3). */
     PUT_BACK,
-    /** A part of the log was discarded before an archive had it (rule L6). */
+    /** Part of the log was discarded before an archive received it (rule L6). */
     LOG_DISCARDED,
     /** No archive receives the log any more. */
     NOT_FOLLOWED,
-    /** After a start, the storage is still replaying the log or examining the devices. */
+    /** The storage server has just started and is still replaying the log or examining devices. */
     OPENING,
-    /** The volume is not served for another reason. */
+    /** The volume is not being served, for a reason not listed above. */
     NOT_SERVED,
 
-    /** Stored data do not match their checksums. */
+    /** Stored data does not match its checksums. */
     DAMAGED,
-    /** Stored data do not match their checksums, and no other archive could repair them. */
+    /** Stored data does not match its checksums, and no other archive could repair it. */
     NOT_HEALED,
-    /** Stored data match their checksums, but differ from the source. */
+    /** Stored data matches its checksums but differs from the source. */
     DIFFERS,
     /** Diffs are missing or damaged, and no point contains their changes. */
     DIFFS_MISSING,
-    /** The files of the volume cannot be read now. */
+    /** The volume's files are currently unreadable. */
     UNREADABLE,
-    /** After a start, the archive is still listing or indexing the points of the volume. */
+    /** The archive has just started and is still listing or indexing the points of the volume. */
     INDEXING,
-    /** Most of the volume was rewritten with data that do not compress (rule U14). */
+    /** Most of the volume was rewritten with incompressible data (rule U14). */
     REWRITTEN,
     /** An export of a point does not work. */
     EXPORT_FAILS

@@ -1,10 +1,11 @@
 package io.backstay.wire;
 
+import io.backstay.model.RefusedException;
 import java.io.IOException;
 
 /**
- * Sends commands to the servers of the group, by name. Workflows and the command line use it.
- * {@code role-servers} implements it over the network, tests in memory.
+ * Sends commands to the group's servers by name, for workflows and the command line. The
+ * implementation in {@code role-servers} uses the network; tests use an in-memory one.
  */
 public interface Servers {
   /**
@@ -12,13 +13,30 @@ public interface Servers {
    *
    * @param server name as in the catalog
    * @throws UnreachableException if the server cannot be reached, or the connection is lost before
-   *     the reply. In the second case, the command may or may not have been carried out (rule K4)
+   *     the reply. In the second case, the command may or may not have been executed (rule K4)
    */
   Reply call(String server, Command command) throws IOException, InterruptedException;
 
-  /**
-   * The newest available records: from the catalog itself, otherwise from the last durable copy
-   * (rule K1).
-   */
+  /** The newest records: from the catalog or, failing that, the last durable copy (rule K1). */
   CatalogView catalog() throws IOException, InterruptedException;
+
+  /**
+   * Sends one command and returns its reply, which must have the expected type.
+   *
+   * @throws RefusedException if the server refuses the command
+   * @throws UnreachableException see {@link #call}
+   */
+  default <T extends Reply> T ask(String server, Command command, Class<T> expected)
+      throws RefusedException, IOException, InterruptedException {
+    Reply reply = call(server, command);
+    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
+    if (expected.isInstance(reply)) return expected.cast(reply);
+    throw new IOException("%s answered %s".formatted(server, reply.words()));
+  }
+
+  /** Like {@link #ask}, for a command whose reply does not matter. */
+  default void tell(String server, Command command)
+      throws RefusedException, IOException, InterruptedException {
+    ask(server, command, Reply.class);
+  }
 }

@@ -5,16 +5,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Answers {@link HashSource}.
+ * The reply to {@link HashSource}.
  *
- * @param moment name of the current moment, which is not the requested one if that has ended
- * @param gid of the point with the data of that moment. For a logged volume, that of the cut. For a
- *     plain volume, that of the last backup, if nobody has written to the source since; empty if
- *     this is not known
- * @param sizeBytes of the volume
+ * @param moment id of the current moment; differs from the requested id if that id has expired
+ * @param gid the point that contains this moment's data: the cut of a logged volume, or the last
+ *     backup of a plain volume that has not been written since; empty if unknown
+ * @param sizeBytes size of the volume
  * @param ranges in the order of the request
- * @param zeroesUpTo from the end of the last of these ranges to this position, the source had only
- *     zeroes at that moment; 0 if this is not known
+ * @param zeroesUpTo as of {@code moment}, the source contained only zeroes from the end of the last
+ *     range to this position; 0 if unknown
  */
 public record SourceHashes(
     String moment, Optional<Long> gid, long sizeBytes, List<Hashed> ranges, long zeroesUpTo)
@@ -25,9 +24,9 @@ public record SourceHashes(
 
   /**
    * @param hash XXH3-128 of the range
-   * @param checksums CRC32C of each of its blocks of 4 KiB, to find out which of them differ
-   * @param written whether it was, or may have been, written since the moment, so that the hash may
-   *     be that of later data
+   * @param checksums CRC32C of each 4 KiB block in the range, used to find the blocks that differ
+   * @param written whether the range may have been written since the moment, in which case the hash
+   *     may reflect later data
    */
   public record Hashed(Bytes hash, Bytes checksums, boolean written) {}
 }

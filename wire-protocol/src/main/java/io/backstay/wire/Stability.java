@@ -4,11 +4,12 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * What a server knows about crashes (rule G6).
+ * A server's crash information (rule G6).
  *
- * @param crashes of all processes on its host, because one that crashes may be unable to answer
- * @param delayed its own work that waits because of its crashes
- * @param heapBytesMax its heap limit (rule G5); 0 if unknown
+ * @param crashes covers every process on the host, because a crashing process may be unable to
+ *     report its own crashes
+ * @param delayed work that this server has postponed because of its own crashes
+ * @param heapBytesMax the server's heap limit (rule G5); 0 if unknown
  */
 public record Stability(List<Crashes> crashes, List<Delayed> delayed, long heapBytesMax) {
   public static final Stability UNKNOWN = new Stability(List.of(), List.of(), 0);
@@ -27,15 +28,15 @@ public record Stability(List<Crashes> crashes, List<Delayed> delayed, long heapB
   public record Resumed(String kind, String volume, String name) {
     public static final String EXPORT = "export";
 
-    /** For people: "the restore of vol0". */
+    /** A human-readable description, such as "the restore of vol0". */
     public String words() {
       return "the %s of %s".formatted(kind.equals(EXPORT) ? kind + " " + name : kind, volume);
     }
   }
 
   /**
-   * @param deaths of the server in a row, while the work made no progress
-   * @param until the end of its delay; it may then have to wait for other delayed work
+   * @param deaths consecutive crashes of the server while the work made no progress
+   * @param until when the delay ends; the work may then still have to wait for other delayed work
    */
   public record Delayed(Resumed work, int deaths, Instant until) {}
 }

@@ -4,10 +4,10 @@ import io.backstay.model.Bytes;
 import java.util.List;
 
 /**
- * Answers {@link ReadBlocks}.
+ * The reply to {@link ReadBlocks}.
  *
- * @param blocks in the order of the request; a block is empty if the archive has no data that match
- *     its checksums
+ * @param blocks in the order of the request; a block is empty if the archive has no intact copy of
+ *     it
  * @param zeroesUpTo the point has only zeroes from the end of the last block to this position; 0 if
  *     this is not known
  */

@@ -1,6 +1,5 @@
 /**
- * The communication between two machines: frames with checksums, messages, commands and replies,
- * and {@link io.backstay.wire.Servers}, which workflows and commands use to send commands to
- * servers.
+ * Communication between hosts: checksummed frames, messages, commands and replies. Workflows and
+ * the command line send commands through {@link io.backstay.wire.Servers}.
  */
 package io.backstay.wire;

@@ -14,7 +14,7 @@ public final class Fields {
     return taken;
   }
 
-  /** Writes zeroes from one absolute index to another, a multiple of 8 apart. */
+  /** Zero-fills the range between two absolute indexes, which must be a multiple of 8 apart. */
   public static void zero(ByteBuffer bytes, int from, int end) {
     for (int at = from; at < end; at += 8) bytes.putLong(at, 0);
   }

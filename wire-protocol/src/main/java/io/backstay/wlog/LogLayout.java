@@ -6,15 +6,15 @@ package io.backstay.wlog;
  * <pre>
  *  block                       content
  *  0 .. s-1                    unused; s = 4096 / block size
- *  s                           super sector, the place that walb reads
+ *  s                           super sector, the copy that walb reads
  *  s+1 .. s+m                  obsolete, m is 0 on every device made today
- *  s+1+m                       super sector, second place: reserved in walb, used by Backstay (rule L4)
+ *  s+1+m                       super sector, second copy: reserved in walb, used by Backstay (rule L4)
  *  s+2+m = ring offset         the ring, to the last whole block of the device
  * </pre>
  *
  * @param blockBytes physical block size, 512 or 4096
- * @param metadataBlocks m, 0 and more
- * @param ringBlocks blocks of the ring, 1 and more
+ * @param metadataBlocks m, at least 0
+ * @param ringBlocks blocks of the ring, at least 1
  */
 public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   public static final int SECTOR_BYTES = 512;
@@ -31,7 +31,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
     requireBlockBytes(blockBytes);
     if (metadataBlocks < 0 || ringBlocks < 1) {
       throw new IllegalArgumentException(
-          "a log device has 0 or more metadata blocks and a ring of 1 block or more, not %d and %d"
+          "a log device needs 0 or more metadata blocks and at least 1 ring block; got %d and %d"
               .formatted(metadataBlocks, ringBlocks));
     }
     long end = ringOffset(blockBytes, metadataBlocks) + ringBlocks;
@@ -45,7 +45,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   /**
    * The layout of a whole device.
    *
-   * @throws IllegalArgumentException if there is no room for a ring of one block
+   * @throws IllegalArgumentException if there is no space for a ring of one block
    */
   public static LogLayout forDevice(int blockBytes, long deviceBytes) {
     requireBlockBytes(blockBytes);
@@ -61,7 +61,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
   static void requireBlockBytes(int blockBytes) {
     if (!isBlockBytes(blockBytes)) {
       throw new IllegalArgumentException(
-          "physical block size %d, allowed are 512 and 4096".formatted(blockBytes));
+          "physical block size %d, expected 512 or 4096".formatted(blockBytes));
     }
   }
 
@@ -88,7 +88,7 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
     return (ringOffset() + ringBlocks) * blockBytes;
   }
 
-  /** The block of the device for an lsid. */
+  /** The device block that stores the given lsid. */
   public long physicalBlock(long lsid) {
     return ringOffset() + lsid % ringBlocks;
   }
@@ -98,22 +98,22 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
     return physicalBlock(lsid) * blockBytes;
   }
 
-  /** Number of blocks from an lsid to the end of the ring, including its own: 1 to ringBlocks. */
+  /** Number of blocks from an lsid (inclusive) to the end of the ring: 1 to ringBlocks. */
   public long blocksToRingEnd(long lsid) {
     return ringBlocks - lsid % ringBlocks;
   }
 
   /**
-   * The padding that is needed at an lsid, so that data of this many blocks do not cross the end of
-   * the ring: 0, or all remaining blocks of this lap. The data of one record never wrap around the
-   * end of the ring, but those of a pack may.
+   * The number of padding blocks needed at {@code lsid} to keep {@code dataBlocks} from crossing
+   * the end of the ring: 0, or the rest of this lap. A pack may wrap, but a record's data never
+   * does.
    */
   public long paddingBlocks(long lsid, long dataBlocks) {
     long left = blocksToRingEnd(lsid);
     return dataBlocks <= left ? 0 : left;
   }
 
-  /** Number of blocks for this many sectors. The rest of the last block is undefined. */
+  /** Number of blocks needed for this many sectors. The last block may be only partly used. */
   public static long blocksOf(long sectors, int blockBytes) {
     int sectorsEach = blockBytes / SECTOR_BYTES;
     return (sectors + sectorsEach - 1) / sectorsEach;

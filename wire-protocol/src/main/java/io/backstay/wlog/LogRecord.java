@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * One write, discard or padding in a pack of the log: 32 bytes of its header.
+ * One write, discard or padding in the log. It occupies 32 bytes of a pack header.
  *
  * <pre>
  *  off  size  field       normal               padding              discard
@@ -39,7 +39,6 @@ public record LogRecord(
   private static final int LSID_LOCAL_MAX = 65535;
   private static final long VOLUME_SECTORS_MAX = Long.MAX_VALUE / LogLayout.SECTOR_BYTES;
 
-  /** The kind of record. */
   public enum Kind {
     NORMAL(1),
     PADDING(3),
@@ -66,45 +65,42 @@ public record LogRecord(
     if (fault.isPresent()) throw new IllegalArgumentException(fault.get());
   }
 
-  /** The error of a record that is invalid by itself. */
   static Optional<String> fault(Kind kind, long offsetSectors, long sizeSectors, int lsidLocal) {
     long most = kind == Kind.DISCARD ? DISCARD_SECTORS_MAX : SIZE_SECTORS_MAX;
     long least = kind == Kind.PADDING ? 0 : 1;
     if (sizeSectors < least || sizeSectors > most) {
       return Optional.of(
-          "a %s record of %d sectors, allowed are %d to %d"
-              .formatted(kind, sizeSectors, least, most));
+          "a %s record of %d sectors, expected %d to %d".formatted(kind, sizeSectors, least, most));
     }
     if (offsetSectors < 0 || offsetSectors > VOLUME_SECTORS_MAX - sizeSectors) {
       return Optional.of(
-          "a %s record of %d sectors at sector %s: no volume is as large"
+          "a %s record of %d sectors at sector %s: no volume is that large"
               .formatted(kind, sizeSectors, Long.toUnsignedString(offsetSectors)));
     }
     if (lsidLocal < 1 || lsidLocal > LSID_LOCAL_MAX) {
       return Optional.of(
-          "a record at block %d of its pack, allowed are 1 to %d"
+          "a record at block %d of its pack, expected 1 to %d"
               .formatted(lsidLocal, LSID_LOCAL_MAX));
     }
     return Optional.empty();
   }
 
-  /** Number of data blocks in the pack; 0 for a discard. */
+  /** Number of data blocks that this record occupies in its pack; 0 for a discard. */
   public int dataBlocks(int blockBytes) {
     return kind == Kind.DISCARD ? 0 : (int) LogLayout.blocksOf(sizeSectors, blockBytes);
   }
 
-  /** Number of bytes in the checksum; 0 unless it is a write. */
+  /** Number of bytes that the checksum covers; 0 unless the record is a write. */
   public int dataBytes() {
     return kind == Kind.NORMAL ? (int) sizeSectors * LogLayout.SECTOR_BYTES : 0;
   }
 
-  /** Whether the buffer's bytes, from position to limit, are the logged data. */
+  /** Whether the buffer's remaining bytes match this record's checksum. */
   public boolean matches(ByteBuffer data, int salt) {
     return kind != Kind.NORMAL
         || (data.remaining() == dataBytes() && WalbChecksum.of(data, salt) == checksum);
   }
 
-  /** Writes 32 bytes at an absolute index of a little-endian buffer. */
   void write(ByteBuffer out, int at, long packLsid) {
     out.putInt(at, checksum).putInt(at + 4, kind.flags).putLong(at + 8, offsetSectors);
     out.putInt(at + 16, (int) sizeSectors).putInt(at + 20, lsidLocal);

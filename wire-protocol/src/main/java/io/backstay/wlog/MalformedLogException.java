@@ -2,10 +2,7 @@ package io.backstay.wlog;
 
 import java.io.IOException;
 
-/**
- * A write log is damaged or not a write log. The message says where, what was found and what was
- * expected.
- */
+/** A write log is damaged or invalid. The message says where, and what was found and expected. */
 public final class MalformedLogException extends IOException {
   private static final long serialVersionUID = 1L;
 

@@ -5,9 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Collects the records of one pack, and returns the position for the data of each. If a write would
- * cross the end of the ring, the caller must first add a padding of {@link
- * LogLayout#paddingBlocks}. Not thread-safe.
+ * Collects the records of one pack and assigns each record a data position. If a write would cross
+ * the end of the ring, the caller must first add {@link LogLayout#paddingBlocks} blocks of padding.
+ * Not thread-safe.
  */
 public final class PackBuilder {
   private final int blockBytes;
@@ -32,9 +32,7 @@ public final class PackBuilder {
     return blocks;
   }
 
-  /**
-   * Number of data blocks that can still be added to any pack. The caller may have a lower limit.
-   */
+  /** Number of data blocks that the format still allows. The caller's limit may be lower. */
   public int dataBlocksLeft() {
     return PackHeader.DATA_BLOCKS_MAX - blocks;
   }
@@ -44,7 +42,7 @@ public final class PackBuilder {
     return lsid + 1 + blocks;
   }
 
-  /** Whether the pack already has a padding. Only one is allowed. */
+  /** Whether the pack already has a padding record. Only one is allowed. */
   public boolean isPadded() {
     return padded;
   }
@@ -52,29 +50,27 @@ public final class PackBuilder {
   /**
    * Adds a write.
    *
-   * @param checksum of its data, with the log's salt
+   * @param checksum checksum of its data, with the log's salt
    * @return the lsid for its data
    */
   public long addWrite(long offsetSectors, int sizeSectors, int checksum) {
     return add(new LogRecord(Kind.NORMAL, checksum, offsetSectors, sizeSectors, blocks + 1));
   }
 
-  /**
-   * Adds a discard, up to {@link LogRecord#DISCARD_SECTORS_MAX} sectors. It needs no data block.
-   */
+  /** Adds a discard of up to {@link LogRecord#DISCARD_SECTORS_MAX} sectors, with no data block. */
   public long addDiscard(long offsetSectors, long sizeSectors) {
     return add(new LogRecord(Kind.DISCARD, 0, offsetSectors, sizeSectors, blocks + 1));
   }
 
   /**
-   * Adds the padding of this pack.
+   * Adds this pack's padding record.
    *
    * @param paddingBlocks at least 1
    */
   public long addPadding(long paddingBlocks) {
     if (padded || paddingBlocks < 1) {
       throw new IllegalStateException(
-          "a padding of %d blocks for the pack at lsid %d, which has %s: one of 1 block or more is allowed"
+          "cannot add a padding of %d blocks to the pack at lsid %d, which has %s: a pack allows one padding of at least 1 block"
               .formatted(paddingBlocks, lsid, padded ? "one already" : "none"));
     }
     long sectors = paddingBlocks * (blockBytes / LogLayout.SECTOR_BYTES);
@@ -86,7 +82,7 @@ public final class PackBuilder {
   private long add(LogRecord record) {
     if (recordsLeft() == 0 || record.dataBlocks(blockBytes) > dataBlocksLeft()) {
       throw new IllegalStateException(
-          "the pack at lsid %d has %d records and %d blocks, %s does not fit"
+          "the pack at lsid %d has %d records and %d blocks, so %s does not fit"
               .formatted(lsid, records.size(), blocks, record));
     }
     records.add(record);

@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The header of a pack: one block with a list of writes and discards, in order. The data of the
- * records follow, and each begins at a new block.
+ * The header of a pack: one block with a list of writes and discards, in order. The data follows;
+ * each record's data starts at a new block.
  *
  * <pre>
  *  off    size  field
  *    0       4  checksum of the whole block, with the log's salt
  *    4       2  sector type, 3
- *    6       2  total io size, blocks of data behind this block
+ *    6       2  total io size, blocks of data after this block
  *    8       8  lsid of this block
  *   16       2  number of records: up to 15 in a block of 512 bytes, 127 in one of 4096
  *   18       2  number of padding records, 0 or 1
@@ -22,12 +22,12 @@ import java.util.Optional;
  *    .       .  zero
  * </pre>
  *
- * <p>The data of one record never wrap around the end of the ring: if the next write would, a
- * padding record fills the rest of the lap ({@link LogLayout#paddingBlocks}). A pack as a whole may
- * wrap. The next pack's header is at {@link #nextLsid()}.
+ * <p>A record's data never wraps around the end of the ring: if the next write would cross the end,
+ * a padding record fills the rest of the lap ({@link LogLayout#paddingBlocks}). A pack as a whole
+ * may wrap. The next pack's header is at {@link #nextLsid()}.
  *
  * <p>The constructor checks that the position of each record follows from the lengths of the
- * earlier ones. {@link PackBuilder} makes headers, {@link PackReader} reads them.
+ * earlier ones. {@link PackBuilder} creates headers, {@link PackReader} reads them.
  */
 public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
   /** Number of bytes before the first record. */
@@ -51,11 +51,10 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     return (blockBytes - SIZE_BYTES) / LogRecord.SIZE_BYTES;
   }
 
-  /** The error of a header with these records, if they are invalid. */
   static Optional<String> fault(int blockBytes, long lsid, List<LogRecord> records) {
     if (records.isEmpty() || records.size() > recordsMax(blockBytes)) {
       return Optional.of(
-          "%d records in a block of %d bytes, allowed are 1 to %d"
+          "%d records in a block of %d bytes, expected 1 to %d"
               .formatted(records.size(), blockBytes, recordsMax(blockBytes)));
     }
     int blocks = 0;
@@ -64,30 +63,30 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
       LogRecord record = records.get(i);
       if (record.lsidLocal() != blocks + 1) {
         return Optional.of(
-            "record %d stands at block %d of its pack, the records before it put it at %d"
+            "record %d is at block %d of its pack, but the preceding records imply block %d"
                 .formatted(i, record.lsidLocal(), blocks + 1));
       }
       if (record.kind() == LogRecord.Kind.PADDING) {
         paddings++;
         if (record.sizeSectors() % (blockBytes / LogLayout.SECTOR_BYTES) != 0) {
           return Optional.of(
-              "record %d is a padding of %d sectors, not of whole blocks"
+              "record %d is a padding of %d sectors, which is not a whole number of blocks"
                   .formatted(i, record.sizeSectors()));
         }
       }
       blocks += record.dataBlocks(blockBytes);
       if (blocks > DATA_BLOCKS_MAX) {
         return Optional.of(
-            "more than %d blocks of data in one pack, from record %d on"
+            "more than %d blocks of data in one pack, starting at record %d"
                 .formatted(DATA_BLOCKS_MAX, i));
       }
     }
     if (paddings > 1) {
-      return Optional.of("%d padding records, one pack has at most 1".formatted(paddings));
+      return Optional.of("%d padding records, but a pack can have at most 1".formatted(paddings));
     }
     if (lsid < 0 || lsid > Long.MAX_VALUE - 1 - blocks) {
       return Optional.of(
-          "a pack at lsid %s with %d blocks: its end is no lsid"
+          "a pack at lsid %s with %d blocks: its end is not a valid lsid"
               .formatted(Long.toUnsignedString(lsid), blocks));
     }
     return Optional.empty();
@@ -121,17 +120,18 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     return count;
   }
 
-  /** The same pack with only its first records: the valid part of a torn pack. */
+  /** This pack truncated to its first {@code count} records, to recover a torn pack. */
   public PackHeader withFirst(int count) {
     return new PackHeader(blockBytes, lsid, records.subList(0, count));
   }
 
-  /** Writes one block at the buffer's position and advances it. Allocates no objects. */
+  /** Writes one block at the buffer's position and advances the position. Allocates no objects. */
   public void write(ByteBuffer into, int salt) {
     int at = into.position();
     if (into.remaining() < blockBytes) {
       throw new IllegalArgumentException(
-          "%d bytes are left for a header of %d".formatted(into.remaining(), blockBytes));
+          "only %d bytes are left for a header of %d bytes"
+              .formatted(into.remaining(), blockBytes));
     }
     ByteOrder order = into.order();
     into.order(ByteOrder.LITTLE_ENDIAN);
@@ -144,7 +144,6 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     into.order(order).position(at + blockBytes);
   }
 
-  /** Writes the block that ends a wlog stream. */
   static void writeEnd(ByteBuffer into, int blockBytes, int salt) {
     ByteBuffer out = Fields.take(into, blockBytes);
     Fields.zero(out, 0, blockBytes);

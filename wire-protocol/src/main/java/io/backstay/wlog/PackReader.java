@@ -8,18 +8,18 @@ import java.util.Optional;
 
 /**
  * Reads and checks the headers of packs: type, checksum with the log's salt, expected lsid, counts,
- * and the position of each record, which follows from the lengths of the earlier ones. Immutable.
+ * and record positions, which must match the lengths of the preceding records. Immutable.
  *
  * @param blockBytes physical block size, 512 or 4096
  * @param salt salt of the log
- * @param paddings whether paddings without length are accepted
+ * @param paddings whether zero-length paddings are accepted
  */
 public record PackReader(int blockBytes, int salt, Paddings paddings) {
-  /** The treatment of paddings without length. */
+  /** How zero-length paddings are handled. */
   public enum Paddings {
-    /** Refuse them. Backstay and the walb driver never write one. */
+    /** Reject zero-length paddings. Backstay and the walb driver never write them. */
     FILLED,
-    /** Accept them. Walb's test generators write them. */
+    /** Accept zero-length paddings. Walb's test generators write them. */
     MAY_BE_EMPTY
   }
 
@@ -27,31 +27,31 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
     LogLayout.requireBlockBytes(blockBytes);
   }
 
-  /** Reads the block at the buffer's position, which does not move. */
+  /** Reads the block at the buffer's position without advancing it. */
   public PackReading read(ByteBuffer from, long expectedLsid) {
     ByteBuffer in = from.slice(from.position(), blockBytes).order(ByteOrder.LITTLE_ENDIAN);
     int type = in.getShort(4) & 0xffff;
     if (type != PackHeader.TYPE) {
-      return invalid("sector type %d, a pack's header has %d", type, PackHeader.TYPE);
+      return invalid("sector type %d, but a pack's header has type %d", type, PackHeader.TYPE);
     }
     int total = in.getShort(6) & 0xffff;
     int count = in.getShort(16) & 0xffff;
     int padded = in.getShort(18) & 0xffff;
     if (count == 0) {
-      // Walb does not check the checksum of such a block either.
+      // Like walb, skip the checksum of an end block.
       if (total == 0 && padded == 0) return new PackReading.End();
       return invalid("no records, but %d blocks of data and %d paddings", total, padded);
     }
     int left = WalbChecksum.of(in, 0, blockBytes, salt);
     if (left != 0) {
       return invalid(
-          "checksum %08x, the content with salt %08x asks for %08x",
+          "stored checksum %08x, but the checksum computed with salt %08x is %08x",
           in.getInt(0), salt, in.getInt(0) + left);
     }
     long lsid = in.getLong(8);
     if (lsid != expectedLsid) {
       return invalid(
-          "a whole header of lsid %s, expected %d", Long.toUnsignedString(lsid), expectedLsid);
+          "a valid header with lsid %s, expected %d", Long.toUnsignedString(lsid), expectedLsid);
     }
     return records(in, lsid, total, count, padded);
   }
@@ -66,7 +66,7 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
       int flags = in.getInt(at + 4);
       Optional<LogRecord.Kind> kind = LogRecord.Kind.ofFlags(flags);
       if (kind.isEmpty()) {
-        return invalid("record %d has flags %08x, allowed are 1, 3 and 5", i, flags);
+        return invalid("record %d has flags %08x, expected 1, 3 or 5", i, flags);
       }
       Optional<String> fault = recordFault(in, at, kind.get(), lsid);
       if (fault.isPresent()) return invalid("record %d: %s", i, fault.get());
@@ -79,7 +79,7 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
     PackHeader header = new PackHeader(blockBytes, lsid, records);
     if (header.dataBlocks() != total || header.paddings() != padded) {
       return invalid(
-          "%d blocks and %d paddings by its own count, its records add up to %d and %d",
+          "the header declares %d blocks and %d paddings, but its records add up to %d and %d",
           total, padded, header.dataBlocks(), header.paddings());
     }
     return new PackReading.Pack(header);
@@ -89,12 +89,12 @@ public record PackReader(int blockBytes, int salt, Paddings paddings) {
     long lsid = in.getLong(at + 24);
     if (lsid - lsidLocal(in, at) != packLsid) {
       return Optional.of(
-          "lsid %s at block %d of its pack at lsid %s"
+          "lsid %s does not match block %d of the pack at lsid %s"
               .formatted(
                   Long.toUnsignedString(lsid), lsidLocal(in, at), Long.toUnsignedString(packLsid)));
     }
     if (kind == LogRecord.Kind.PADDING && size(in, at) == 0 && paddings == Paddings.FILLED) {
-      return Optional.of("a padding of no length");
+      return Optional.of("a padding of length 0");
     }
     return LogRecord.fault(kind, in.getLong(at + 8), size(in, at), lsidLocal(in, at));
   }

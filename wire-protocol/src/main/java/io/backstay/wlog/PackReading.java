@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 /** The result of reading a pack header: a header, the end of the log, or an error. */
 public sealed interface PackReading {
-  /** A valid header. The data after it were not checked. */
+  /** A valid header. The data after it has not been checked. */
   record Pack(PackHeader header) implements PackReading {}
 
   /** A header without records: nothing follows. */

@@ -6,24 +6,25 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Reads a log from an lsid to its end. A storage does this after a crash, and {@code inspect
- * log-device} does it, too.
+ * Reads a log from an lsid to its end. Used by a storage server after a crash, and by {@code
+ * inspect log-device}.
  *
  * <p>The log ends where there is no valid header with exactly the expected lsid and this log's
- * salt: headers of an earlier lap have lower lsids, and those of an earlier session another salt.
- * It also ends before the first record whose data do not match their checksum. Later records in
- * that pack do not count, even if they are valid. So the result is always a prefix of the written
- * log.
+ * salt: headers of an earlier lap have lower lsids, and those of an earlier session have a
+ * different salt. It also ends before the first record whose data does not match its checksum.
+ * Later records in that pack do not count, even if they are valid. So the result is always a prefix
+ * of the written log.
  *
- * <p>Nothing is written. The caller decides if a torn pack is completed, truncated or overwritten
- * (rules L2 and L5).
+ * <p>The scan is read-only. The caller decides whether a torn pack is completed, truncated or
+ * overwritten (rules L2 and L5).
  */
 public final class RedoScan {
   /** Reads the log device, for example {@code BlockDevice::read}. */
   @FunctionalInterface
   public interface Ring {
     /**
-     * Fills the buffer from its position to its limit; it is direct and aligned to 4096 bytes.
+     * Fills the buffer from its position to its limit. The buffer is direct and aligned to 4096
+     * bytes.
      *
      * @param offsetBytes position on the log device
      */
@@ -35,13 +36,13 @@ public final class RedoScan {
     /**
      * A write, padding or discard.
      *
-     * @param pack its pack as it was written; later records of it may be lost
+     * @param pack the record's pack as it was written; the pack's later records may have been lost
      * @param blocks the record's blocks, whose first {@link LogRecord#dataBytes()} bytes are the
      *     data of the write; empty for a discard; valid only during the call
      */
     void record(PackHeader pack, LogRecord record, ByteBuffer blocks) throws IOException;
 
-    /** All records of a pack were passed on. Not called for a torn pack. */
+    /** Called after all records of a pack have been delivered. Not called for a torn pack. */
     default void pack(PackHeader pack) throws IOException {}
   }
 
@@ -75,7 +76,7 @@ public final class RedoScan {
   public RedoScan(LogLayout layout, PackReader reader, Ring ring) {
     if (layout.blockBytes() != reader.blockBytes()) {
       throw new IllegalArgumentException(
-          "a log with blocks of %d bytes, a reader for %d"
+          "the log has blocks of %d bytes, but the reader expects %d"
               .formatted(layout.blockBytes(), reader.blockBytes()));
     }
     this.layout = layout;
@@ -90,20 +91,20 @@ public final class RedoScan {
   }
 
   /**
-   * Reads to the end of the log, or to the first pack that goes beyond {@code limitLsid}.
+   * Reads to the end of the log, or to the first pack that extends beyond {@code limitLsid}.
    *
-   * @param limitLsid at most one lap away
+   * @param limitLsid at most one lap after {@code fromLsid}
    */
   public End run(long fromLsid, long limitLsid, Sink sink) throws IOException {
     if (fromLsid < 0 || limitLsid < fromLsid || limitLsid - fromLsid > layout.ringBlocks()) {
       throw new IllegalArgumentException(
-          "lsids %d to %d of a ring of %d blocks"
+          "lsids %d to %d are not a valid range in a ring of %d blocks"
               .formatted(fromLsid, limitLsid, layout.ringBlocks()));
     }
     window.forget();
     long lsid = fromLsid;
     for (long packs = 0; ; packs++) {
-      if (lsid == limitLsid) return new End(lsid, packs, Optional.empty(), "the limit of the walk");
+      if (lsid == limitLsid) return new End(lsid, packs, Optional.empty(), "the scan limit");
       switch (reader.read(window.read(lsid, 1), lsid)) {
         case PackReading.Invalid(String found) -> {
           return new End(lsid, packs, Optional.empty(), found);
@@ -125,7 +126,7 @@ public final class RedoScan {
     }
   }
 
-  /** Passes on the records up to the first invalid one, and returns their number. */
+  /** Delivers the records before the first invalid one, and returns their count. */
   private int handOn(PackHeader pack, Sink sink) throws IOException {
     int kept = 0;
     for (LogRecord record : pack.records()) {
@@ -145,7 +146,7 @@ public final class RedoScan {
         torn.kept().map(PackHeader::nextLsid).orElse(pack.lsid()),
         packs,
         Optional.of(torn),
-        "record %d of the pack at lsid %d, %d sectors for sector %d: its data at lsid %d does not have checksum %08x"
+        "record %d of the pack at lsid %d (%d sectors at sector %d): its data at lsid %d does not match checksum %08x"
             .formatted(
                 kept,
                 pack.lsid(),
@@ -155,18 +156,17 @@ public final class RedoScan {
                 lost.checksum()));
   }
 
-  /** Checks for packs that no writer of this ring would have made. */
   private Optional<String> misplaced(PackHeader pack, long limitLsid) {
     if (pack.nextLsid() > limitLsid) {
       return Optional.of(
-          "a pack that reaches to lsid %d, behind the limit of the walk at %d"
+          "a pack that extends to lsid %d, beyond the scan limit at %d"
               .formatted(pack.nextLsid(), limitLsid));
     }
     for (LogRecord record : pack.records()) {
       int blocks = record.dataBlocks(layout.blockBytes());
       if (record.kind() != Kind.DISCARD && blocks > layout.blocksToRingEnd(pack.lsidOf(record))) {
         return Optional.of(
-            "a pack with %d blocks at lsid %d that run past the ring's end"
+            "a pack with %d blocks at lsid %d, extending past the end of the ring"
                 .formatted(blocks, pack.lsidOf(record)));
       }
     }

@@ -5,11 +5,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Reads blocks of the log's ring by lsid, with a read-ahead buffer, because headers and small data
- * blocks alternate there. The buffer is direct and aligned to 4096 bytes.
+ * Reads blocks of the log's ring by lsid. Uses a read-ahead buffer, because the ring alternates
+ * between headers and small pieces of data. The buffer is direct and aligned to 4096 bytes.
  */
 final class RingWindow {
-  /** Size of a read-ahead for small requests. A record of walb may need up to 32 MiB. */
+  /** Read-ahead size for small requests. A walb record may need up to 32 MiB. */
   private static final int WINDOW_BYTES = 1024 * 1024;
 
   private final LogLayout layout;
@@ -23,7 +23,7 @@ final class RingWindow {
     this.ring = ring;
   }
 
-  /** Returns blocks that do not cross the end of the ring. Valid until the next call. */
+  /** The blocks must not cross the end of the ring. The result is valid until the next call. */
   ByteBuffer read(long lsid, int count) throws IOException {
     if (lsid < fromLsid || lsid + count > fromLsid + blocks) load(lsid, count);
     int blockBytes = layout.blockBytes();
@@ -39,7 +39,7 @@ final class RingWindow {
     int blockBytes = layout.blockBytes();
     if ((long) count * blockBytes > window.capacity())
       window = BufferPool.aligned(count * blockBytes);
-    forget(); // If the read fails, no data are valid.
+    forget(); // If the read fails, nothing in the buffer is valid.
     int wanted = (int) Math.min(window.capacity() / blockBytes, layout.blocksToRingEnd(lsid));
     ring.read(layout.physicalBytes(lsid), window.clear().limit(wanted * blockBytes));
     fromLsid = lsid;

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 
 /**
- * The id of one session of a log: 16 random bytes, new for each creation or reset of the log (rule
- * M2). As text 32 lower-case hex digits without dashes, as walb writes it.
+ * The id of one session of a log: 16 random bytes, regenerated whenever the log is created or reset
+ * (rule M2). The text form is 32 lower-case hex digits without dashes, as walb writes it.
  *
  * @param high the first 8 bytes, big-endian
  * @param low the last 8 bytes, big-endian
@@ -41,7 +41,7 @@ public record SessionUuid(long high, long low) {
   public static SessionUuid parse(String text) {
     if (text.length() != 2 * SIZE_BYTES) {
       throw new IllegalArgumentException(
-          "a session uuid has %d hex digits, not \"%s\"".formatted(2 * SIZE_BYTES, text));
+          "a session uuid must have %d hex digits, not \"%s\"".formatted(2 * SIZE_BYTES, text));
     }
     return new SessionUuid(
         HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));

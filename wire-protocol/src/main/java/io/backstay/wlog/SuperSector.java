@@ -5,8 +5,8 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The header of a log device: block sizes, ring size, session, and the positions up to which the
- * log is applied and released. It is one block, of which 104 bytes are used and the rest is zero.
+ * The header of a log device: block sizes, ring size, session, and how far the log has been applied
+ * and released. It is one block, of which 104 bytes are used and the rest is zero.
  *
  * <pre>
  *  off  size  field
@@ -16,17 +16,17 @@ import java.nio.charset.StandardCharsets;
  *    8     4  logical block size, 512
  *   12     4  physical block size, 512 or 4096
  *   16     4  metadata size, blocks: obsolete, 0
- *   20     4  salt of the log's checksums, drawn anew at format and reset
- *   24    16  uuid of the session, drawn anew at format and reset
+ *   20     4  salt of the log's checksums, regenerated at format and reset
+ *   24    16  uuid of the session, regenerated at format and reset
  *   40    32  name, ends with a zero byte
  *   72     8  ring size, blocks
- *   80     8  oldest lsid: below it log may be overwritten
- *   88     8  written lsid: below it all is on the data device
+ *   80     8  oldest lsid: log below it may be overwritten
+ *   88     8  written lsid: everything below it is on the data device
  *   96     8  size of the volume, sectors
  * </pre>
  *
  * <p>Unlike walb's own tools, this class checks the checksum. The oldest lsid never exceeds the
- * written one (rule L4).
+ * written lsid (rule L4).
  *
  * @param blockBytes physical block size, 512 or 4096
  * @param salt part of every checksum of the log, so that packs of an earlier session are invalid
@@ -54,11 +54,11 @@ public record SuperSector(
 
   public SuperSector {
     if (uuid == null || name == null) {
-      throw new IllegalArgumentException("a super sector has a uuid and a name");
+      throw new IllegalArgumentException("a super sector needs a uuid and a name");
     }
     if (name.getBytes(StandardCharsets.UTF_8).length >= NAME_BYTES || name.indexOf('\0') >= 0) {
       throw new IllegalArgumentException(
-          "the name \"%s\" of a log device is longer than 31 bytes, or holds a zero byte"
+          "the log device name \"%s\" is longer than 31 bytes or contains a zero byte"
               .formatted(name));
     }
     if (oldestLsid < 0 || oldestLsid > writtenLsid) {
@@ -73,7 +73,7 @@ public record SuperSector(
     var _ = new LogLayout(blockBytes, metadataBlocks, ringBlocks);
   }
 
-  /** A new log on a whole device, which begins empty at an lsid. */
+  /** A new, empty log that spans a whole device and starts at the given lsid. */
   public static SuperSector format(
       LogLayout layout, int salt, SessionUuid uuid, String name, long lsid, long volumeSectors) {
     return new SuperSector(
@@ -97,7 +97,7 @@ public record SuperSector(
         blockBytes, metadataBlocks, salt, uuid, name, ringBlocks, oldest, written, volumeSectors);
   }
 
-  /** The same log in a new session, which begins empty at an lsid (rule M2). */
+  /** This log with a new, empty session that starts at the given lsid (rule M2). */
   public SuperSector withSession(SessionUuid newUuid, int newSalt, long lsid) {
     return new SuperSector(
         blockBytes, metadataBlocks, newSalt, newUuid, name, ringBlocks, lsid, lsid, volumeSectors);
@@ -108,7 +108,7 @@ public record SuperSector(
         blockBytes, metadataBlocks, salt, uuid, name, ringBlocks, oldestLsid, writtenLsid, sectors);
   }
 
-  /** Writes one block at the buffer's position and advances it. */
+  /** Writes one block at the buffer's position and advances the position. */
   public void write(ByteBuffer into) {
     ByteBuffer out = Fields.take(into, blockBytes);
     Fields.zero(out, 0, blockBytes);
@@ -122,7 +122,7 @@ public record SuperSector(
   }
 
   /**
-   * Reads the block at the buffer's position, which does not move.
+   * Reads the block at the buffer's position without advancing it.
    *
    * @throws MalformedLogException if a check fails; the message says which one
    */
@@ -130,7 +130,7 @@ public record SuperSector(
     ByteBuffer in = from.slice().order(ByteOrder.LITTLE_ENDIAN);
     if (in.remaining() < LogLayout.SMALL_BLOCK_BYTES) {
       throw new MalformedLogException(
-          "a super sector needs 512 bytes or more, the device ends after " + in.remaining());
+          "a super sector needs at least 512 bytes, but the device ends after " + in.remaining());
     }
     int type = in.getShort(0) & 0xffff;
     int version = in.getShort(2) & 0xffff;
@@ -143,7 +143,7 @@ public record SuperSector(
     int blockBytes = in.getInt(12);
     if (logical != LogLayout.SECTOR_BYTES || !LogLayout.isBlockBytes(blockBytes)) {
       throw new MalformedLogException(
-          "logical block size %d, physical block size %d; expected 512, and 512 or 4096"
+          "logical block size %d, physical block size %d; expected logical 512, physical 512 or 4096"
               .formatted(logical, blockBytes));
     }
     if (in.remaining() < blockBytes) {
@@ -154,7 +154,7 @@ public record SuperSector(
     int left = WalbChecksum.of(in, 0, blockBytes, 0);
     if (left != 0) {
       throw new MalformedLogException(
-          "checksum %08x does not fit the super sector's content, which asks for %08x"
+          "super sector checksum mismatch: stored %08x, computed %08x"
               .formatted(in.getInt(4), in.getInt(4) + left));
     }
     return fields(in, blockBytes);
@@ -177,7 +177,8 @@ public record SuperSector(
           in.getLong(88),
           in.getLong(96));
     } catch (IllegalArgumentException e) {
-      throw new MalformedLogException("super sector with a good checksum, but " + e.getMessage());
+      throw new MalformedLogException(
+          "the super sector has a valid checksum, but " + e.getMessage());
     }
   }
 }

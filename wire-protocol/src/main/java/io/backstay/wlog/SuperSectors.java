@@ -3,19 +3,19 @@ package io.backstay.wlog;
 import java.nio.ByteBuffer;
 
 /**
- * Reads and writes the two copies of the super sector. A checkpoint writes the second copy first,
- * then the first (rule L4), so one of them is intact after an interrupted write. Reading uses the
- * first copy, which is the one that walb reads, and the second only if the first is not valid. On a
- * device that walb made, the second copy was never written.
+ * Reads and writes the two copies of the super sector. A checkpoint writes the second copy before
+ * the first (rule L4), so one copy is always intact after an interrupted write. Like walb, this
+ * class reads the first copy; it falls back to the second if the first is invalid. On a device that
+ * walb formatted, the second copy was never written.
  */
 public record SuperSectors(Copy first, Copy second) {
-  /** Position of the bytes for {@link #read}. */
+  /** Device offset of the bytes that {@link #read} expects. */
   public static final int HEAD_OFFSET_BYTES = LogLayout.FIRST_SUPER_BYTES;
 
-  /** Number of bytes for {@link #read}; fewer if the device is smaller. */
+  /** Number of bytes that {@link #read} expects; fewer if the device is smaller. */
   public static final int HEAD_BYTES = 2 * LogLayout.LARGE_BLOCK_BYTES;
 
-  /** The content at one of the two positions. */
+  /** The content found at one of the two super sector positions. */
   public sealed interface Copy {}
 
   public record Valid(SuperSector sector) implements Copy {}
@@ -33,7 +33,7 @@ public record SuperSectors(Copy first, Copy second) {
 
   /**
    * @param head {@link #HEAD_BYTES} bytes of the device from {@link #HEAD_OFFSET_BYTES}; the
-   *     position does not move
+   *     buffer's position is not changed
    */
   public static SuperSectors read(ByteBuffer head) {
     Copy first = copy(head, 0);
@@ -46,8 +46,8 @@ public record SuperSectors(Copy first, Copy second) {
   }
 
   /**
-   * The position of the second copy depends on the block size, so there are two candidates. A valid
-   * super sector contains its block size.
+   * The second copy's position depends on the block size, so both possible positions are tried. A
+   * valid super sector states its own block size.
    */
   private static Copy secondOfUnknownBlockSize(ByteBuffer head) {
     Copy small = copy(head, LogLayout.SMALL_BLOCK_BYTES);
@@ -56,14 +56,14 @@ public record SuperSectors(Copy first, Copy second) {
     Copy large = copy(head, LogLayout.LARGE_BLOCK_BYTES);
     if (large instanceof Valid(SuperSector sector)
         && sector.blockBytes() != LogLayout.LARGE_BLOCK_BYTES) {
-      return new Invalid("a super sector for blocks of 512 bytes stands where none belongs");
+      return new Invalid("a super sector for 512-byte blocks is in an unexpected position");
     }
     return large;
   }
 
   private static Copy copy(ByteBuffer head, long at) {
     if (at >= head.remaining()) {
-      return new Invalid("place %d lies outside of what was read".formatted(at));
+      return new Invalid("position %d is outside the data that was read".formatted(at));
     }
     try {
       int from = head.position() + (int) at;
@@ -76,18 +76,17 @@ public record SuperSectors(Copy first, Copy second) {
   /**
    * The valid super sector.
    *
-   * @throws MalformedLogException if there is none at either position, so that this is not a log
-   *     device
+   * @throws MalformedLogException if neither copy is valid, meaning that this is not a log device
    */
   public SuperSector chosen() throws MalformedLogException {
     if (first instanceof Valid(SuperSector sector)) return sector;
     if (second instanceof Valid(SuperSector sector)) return sector;
     throw new MalformedLogException(
-        "no log device: at the first place of the super sector %s; at the second %s"
+        "not a log device: first super sector position: %s; second position: %s"
             .formatted(((Invalid) first).found(), ((Invalid) second).found()));
   }
 
-  /** The copy from which {@link #chosen()} comes. */
+  /** Which copy {@link #chosen()} returns. */
   public Place place() {
     return first instanceof Valid ? Place.FIRST : Place.SECOND;
   }

@@ -7,13 +7,13 @@ import java.nio.ByteOrder;
 import java.util.Objects;
 
 /**
- * The checksum of walb's formats: the negated sum of a salt and of the bytes as little-endian
- * 32-bit words, modulo 2<sup>32</sup>; a last word that is not complete is completed with zeroes.
- * To compute the checksum of a block that contains it, set that field to zero. To check such a
- * block, sum it unchanged: the result must be 0.
+ * The checksum used by walb's formats. The data is read as little-endian 32-bit words, which are
+ * added to a salt modulo 2<sup>32</sup>, and the sum is negated. An incomplete last word is padded
+ * with zeroes. To compute the checksum of a block that has a checksum field, first set the field to
+ * zero. To check such a block, sum it unchanged: the result must be 0.
  *
- * <p>It is computed for every logged byte, at 20 GB/s and more. It does not detect words in the
- * wrong order, and a block of zeroes has the checksum {@code -salt}.
+ * <p>The checksum is computed for every logged byte, at 20 GB/s or more. It does not detect words
+ * in the wrong order, and a block of zeroes has the checksum {@code -salt}.
  *
  * <p>A sum can be computed in pieces. The length of each piece except the last one must be a
  * multiple of 4 bytes: {@code ofSum(sum(sum(salt, a), b))}. Buffers are read from position to
@@ -38,7 +38,7 @@ public final class WalbChecksum {
     return ofSum(sum(salt, bytes, from, length));
   }
 
-  /** Converts a sum that began with the salt to the checksum. */
+  /** Converts a sum, which must include the salt, to a checksum. */
   public static int ofSum(int sum) {
     return -sum;
   }
@@ -60,8 +60,7 @@ public final class WalbChecksum {
   }
 
   // The low half of a sum of longs is the sum of their low words; the high words are summed
-  // separately. There is a simple loop for each kind of memory, so that the compiler can vectorise
-  // it.
+  // separately. Each kind of memory has its own simple loop, which the compiler can vectorise.
 
   private static int direct(ByteBuffer bytes, int from, int length) {
     long low = 0;

@@ -4,12 +4,12 @@ package io.backstay.wlog;
  * An error that was found in a wlog.
  *
  * @param offsetBytes position in the stream
- * @param lsid of the damaged block
+ * @param lsid lsid of the damaged block
  * @param found the check that failed
  */
 public record WlogFault(long offsetBytes, long lsid, String found) {
   /**
-   * Receives each error. After a data error, the reader can continue. Any other error ends the
+   * Receives each error. The reader can continue after a data error; any other error ends the
    * stream.
    */
   public interface Sink {

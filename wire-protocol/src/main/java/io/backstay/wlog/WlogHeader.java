@@ -5,10 +5,10 @@ import java.nio.ByteOrder;
 import java.util.OptionalLong;
 
 /**
- * The first 4096 bytes of a wlog. A wlog is a part of a volume's log as a file or stream. After it
- * come packs with consecutive lsids, in the same form as in the ring but never wrapped. The last
- * block is a {@link PackHeader} without records, whose lsid is all ones. Several wlogs of one
- * session may follow each other, each beginning where the one before ended.
+ * The first 4096 bytes of a wlog. A wlog is a part of a volume's log as a file or stream. The
+ * header is followed by packs with consecutive lsids, in the same form as in the ring but never
+ * wrapped. The last block is a {@link PackHeader} without records, whose lsid is all ones. Several
+ * wlogs of one session may follow each other, each beginning where the previous one ended.
  *
  * <pre>
  *  off  size  field
@@ -22,7 +22,7 @@ import java.util.OptionalLong;
  *   20     4  physical block size, 512 or 4096
  *   24    16  uuid of the session
  *   40     8  begin lsid: the first pack's
- *   48     8  end lsid: behind the last pack; all ones if it is not known
+ *   48     8  end lsid: after the last pack; all ones if it is not known
  *   56     .  zero
  * </pre>
  */
@@ -37,16 +37,17 @@ public record WlogHeader(
     LogLayout.requireBlockBytes(blockBytes);
     if (uuid == null || beginLsid < 0) {
       throw new IllegalArgumentException(
-          "a wlog has a uuid and begins at an lsid, not at " + Long.toUnsignedString(beginLsid));
+          "a wlog needs a uuid and must begin at a valid lsid, not at "
+              + Long.toUnsignedString(beginLsid));
     }
     if (endLsid.isPresent() && endLsid.getAsLong() <= beginLsid) {
       throw new IllegalArgumentException(
-          "a wlog from lsid %d to %s: it ends behind its begin"
+          "invalid wlog from lsid %d to %s: the end must be after the start"
               .formatted(beginLsid, Long.toUnsignedString(endLsid.getAsLong())));
     }
   }
 
-  /** Writes 4096 bytes at the buffer's position and advances it. */
+  /** Writes 4096 bytes at the buffer's position and advances the position. */
   public void write(ByteBuffer into) {
     ByteBuffer out = Fields.take(into, SIZE_BYTES);
     Fields.zero(out, 0, SIZE_BYTES);
@@ -58,9 +59,9 @@ public record WlogHeader(
     out.putInt(8, WalbChecksum.of(out, 0, SIZE_BYTES, 0));
   }
 
-  /** Whether a block begins like a wlog. Used where a pack's header could follow, too. */
+  /** Whether a block starts like a wlog header rather than a pack header. */
   static boolean beginsAt(ByteBuffer block) {
-    // Where a wlog has its header size, a pack has its sector type, 3.
+    // A wlog header stores its size at the offset where a pack stores its sector type, 3.
     return block.get(0) == TYPE
         && block.get(1) == 0
         && block.get(4) == 0
@@ -68,7 +69,7 @@ public record WlogHeader(
   }
 
   /**
-   * Reads the 4096 bytes at the buffer's position, which does not move.
+   * Reads the 4096 bytes at the buffer's position without advancing it.
    *
    * @throws MalformedLogException if a check fails; the message says which one
    */
@@ -76,7 +77,7 @@ public record WlogHeader(
     ByteBuffer in = from.slice().order(ByteOrder.LITTLE_ENDIAN);
     if (in.remaining() < SIZE_BYTES) {
       throw new MalformedLogException(
-          "not a wlog: its header has 4096 bytes, found " + in.remaining());
+          "not a wlog: the header needs 4096 bytes, found " + in.remaining());
     }
     int type = in.getShort(0) & 0xffff;
     int version = in.getShort(2) & 0xffff;
@@ -89,7 +90,7 @@ public record WlogHeader(
     int left = WalbChecksum.of(in, 0, SIZE_BYTES, 0);
     if (left != 0) {
       throw new MalformedLogException(
-          "a wlog's header has checksum %08x, its content asks for %08x"
+          "wlog header checksum mismatch: stored %08x, computed %08x"
               .formatted(in.getInt(8), in.getInt(8) + left));
     }
     int logical = in.getInt(16);
@@ -107,7 +108,7 @@ public record WlogHeader(
           end == UNKNOWN ? OptionalLong.empty() : OptionalLong.of(end));
     } catch (IllegalArgumentException e) {
       throw new MalformedLogException(
-          "a wlog's header with a good checksum, but " + e.getMessage());
+          "the wlog header has a valid checksum, but " + e.getMessage());
     }
   }
 }

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 
 /** The parts of a wlog that {@link WlogReader} returns, in the order of the stream. */
 public sealed interface WlogItem {
-  /** Its position in the stream. */
+  /** The item's position in the stream. */
   long offsetBytes();
 
   /** The beginning of a wlog. */
@@ -14,7 +14,7 @@ public sealed interface WlogItem {
   record Pack(long offsetBytes, PackHeader header) implements WlogItem {}
 
   /**
-   * A record, whose data match their checksum.
+   * A record whose data matches its checksum.
    *
    * @param offsetBytes position of its data
    * @param blocks the record's blocks, whose first {@link LogRecord#dataBytes()} bytes are the data

@@ -10,18 +10,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads and verifies a stream of one or several wlogs: headers, lsids, and the checksum of each
- * write's data. It holds one record at a time: 64 KiB, or as much as the longest record needs, at
- * most twice 32 MiB. Not thread-safe.
+ * Reads and verifies a stream of one or more wlogs: headers, lsids, and the checksum of each
+ * write's data. It buffers one record at a time; the buffer grows as needed from 64 KiB to 64 MiB.
+ * Not thread-safe.
  *
  * <p>A wlog ends with its end block, with the end of the stream after a complete pack, or with the
- * header of the next wlog. If its header contains an end lsid, it must end exactly there. The next
- * wlog must have the same session and block size, and begin where this one ended.
+ * header of the next wlog. If the header specifies an end lsid, the wlog must end exactly there.
+ * The next wlog must have the same session and block size, and begin where this one ended.
  *
- * <p>The channel must be a blocking one.
+ * <p>The channel must be in blocking mode.
  */
 public final class WlogReader {
-  /** Enough for most records. The longest one needs 32 MiB. */
+  /** Enough for most records. The longest possible record needs 32 MiB. */
   private static final int FIRST_BUFFER_BYTES = 64 * 1024;
 
   private final ReadableByteChannel in;
@@ -37,23 +37,22 @@ public final class WlogReader {
   private Iterator<LogRecord> records = List.<LogRecord>of().iterator();
   private State state = State.FIRST;
 
-  /** The items that may come next in the stream. */
   private enum State {
     FIRST,
     PACK,
-    /** {@link #first} contains the beginning of the next wlog, whose header ended this one. */
+    /** A new header ended the current wlog; {@link #first} holds the start of that header. */
     NEXT,
     AFTER_END_BLOCK,
     OVER
   }
 
-  /** Stops at the first error, and refuses paddings without length. */
+  /** Stops at the first error, and rejects zero-length paddings. */
   public WlogReader(ReadableByteChannel in) {
     this(in, Paddings.FILLED, WlogFault.Sink.refusing());
   }
 
   /**
-   * @param faults receives each error; if it returns normally, the reader continues if possible
+   * @param faults receives each error; if it does not throw, reading continues where possible
    */
   public WlogReader(ReadableByteChannel in, Paddings paddings, WlogFault.Sink faults) {
     this.in = in;
@@ -89,7 +88,7 @@ public final class WlogReader {
     return new WlogItem.Begin(at, found);
   }
 
-  /** Continues to read a header, which must be that of the next wlog of this log. */
+  /** Reads the rest of a header, which must belong to the next wlog of this log. */
   private Optional<WlogItem> another() throws IOException {
     long at = offset - first.position();
     fill(first);
@@ -97,7 +96,7 @@ public final class WlogReader {
     try {
       found = WlogHeader.read(first.flip());
     } catch (MalformedLogException e) {
-      return fault(at, "behind the end of a wlog: " + e.getMessage());
+      return fault(at, "after the end of a wlog: " + e.getMessage());
     }
     boolean follows =
         found.uuid().equals(header.uuid())
@@ -106,7 +105,7 @@ public final class WlogReader {
     if (!follows) {
       return fault(
           at,
-          "the next wlog is of session %s, blocks of %d bytes, from lsid %d; expected %s, %d, %d"
+          "the next wlog has session %s, blocks of %d bytes, from lsid %d; expected %s, %d, %d"
               .formatted(
                   found.uuid(),
                   found.blockBytes(),
@@ -128,7 +127,7 @@ public final class WlogReader {
     }
     if (got < header.blockBytes()) {
       return fault(
-          at, "the stream ends %d bytes into a pack's header of %d".formatted(got, block.limit()));
+          at, "the stream ends %d bytes into a %d-byte pack header".formatted(got, block.limit()));
     }
     if (WlogHeader.beginsAt(block)) {
       first.limit(WlogHeader.SIZE_BYTES);
@@ -145,7 +144,7 @@ public final class WlogReader {
         if (found.nextLsid() > header.endLsid().orElse(Long.MAX_VALUE)) {
           yield fault(
               at,
-              "a pack that reaches to lsid %d, the wlog's header says it ends at %d"
+              "a pack that extends to lsid %d, but the wlog's header says it ends at %d"
                   .formatted(found.nextLsid(), header.endLsid().getAsLong()));
         }
         pack = found;
@@ -160,7 +159,8 @@ public final class WlogReader {
     if (header.endLsid().isPresent() && header.endLsid().getAsLong() != reached) {
       return fault(
           at,
-          "the wlog ends here, its header says it reaches to lsid " + header.endLsid().getAsLong());
+          "the wlog ends here, but its header says it extends to lsid "
+              + header.endLsid().getAsLong());
     }
     return Optional.of(new WlogItem.End(at, reached, by));
   }
@@ -185,7 +185,7 @@ public final class WlogReader {
           new WlogFault(
               at,
               recordLsid,
-              "%d sectors for sector %d have checksum %08x, their record says %08x"
+              "%d sectors at sector %d have checksum %08x, but their record says %08x"
                   .formatted(
                       record.sizeSectors(),
                       record.offsetSectors(),
@@ -206,7 +206,6 @@ public final class WlogReader {
     return Optional.empty();
   }
 
-  /** Reads until the buffer is full or the stream ends, and returns the number of bytes. */
   private int fill(ByteBuffer into) throws IOException {
     int from = into.position();
     while (into.hasRemaining() && in.read(into) >= 0) {}

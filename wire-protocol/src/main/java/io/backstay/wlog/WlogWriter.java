@@ -7,8 +7,8 @@ import java.util.OptionalLong;
 
 /**
  * Writes one wlog. The caller passes each pack's header, then its data in pieces of any length. The
- * data consist of whole blocks, including the undefined rest after the end of a write. This class
- * does not compute checksums; it only checks that the data are complete. Not thread-safe.
+ * data consists of whole blocks, including the undefined bytes after the end of a write. This class
+ * does not compute checksums; it only checks that the data is complete. Not thread-safe.
  */
 public final class WlogWriter {
   private final WritableByteChannel out;
@@ -47,7 +47,7 @@ public final class WlogWriter {
         "a pack at lsid %d with blocks of %d bytes".formatted(pack.lsid(), pack.blockBytes()));
     require(
         end.isEmpty() || pack.nextLsid() <= end.getAsLong(),
-        "a pack that reaches to lsid " + pack.nextLsid());
+        "a pack that extends to lsid " + pack.nextLsid());
     block.clear();
     pack.write(block, header.salt());
     write(block.flip());
@@ -59,7 +59,7 @@ public final class WlogWriter {
   public void data(ByteBuffer blocks) throws IOException {
     if (blocks.remaining() > dataLeft) {
       throw new IllegalStateException(
-          "%d bytes of data, the pack before lsid %d has room for %d"
+          "got %d bytes of data, but the pack before lsid %d has space for only %d"
               .formatted(blocks.remaining(), lsid, dataLeft));
     }
     dataLeft -= blocks.remaining();
@@ -79,8 +79,9 @@ public final class WlogWriter {
   private void require(boolean fits, String what) {
     if (fits && dataLeft == 0 && !ended) return;
     throw new IllegalStateException(
-        "%s does not fit here: %s stands at lsid %d, %d bytes of its pack are not written%s"
-            .formatted(what, header, lsid, dataLeft, ended ? ", and it was ended" : ""));
+        "%s cannot be written here: %s is at lsid %d, with %d bytes of its pack still unwritten%s"
+            .formatted(
+                what, header, lsid, dataLeft, ended ? ", and the wlog has already ended" : ""));
   }
 
   private void write(ByteBuffer bytes) throws IOException {

@@ -133,7 +133,7 @@ class DiffChainPropertyTest {
   }
 
   @Test
-  void mergesKeepEveryGidThatWasAskedForAndTheEnd() {
+  void mergesKeepEveryRequestedGidAndTheEnd() {
     for (int seed = 0; seed < SEEDS; seed++) {
       History history = new History(seed);
       Snap base = Snap.clean(0);
@@ -170,7 +170,7 @@ class DiffChainPropertyTest {
   }
 
   @Test
-  void whatIsErasedBehindAnApplyIsMissedByNobody() {
+  void diffsDeletedAfterAnApplyAreNeverNeeded() {
     for (int seed = 0; seed < SEEDS; seed++) {
       History history = new History(seed);
       List<Diff> diffs = history.diffs();

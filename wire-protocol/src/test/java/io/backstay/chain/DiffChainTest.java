@@ -33,7 +33,7 @@ class DiffChainTest {
     "'|3,9|', '|3,9|-->|9| C', '|9|'",
     "'|1,5|', 0-->3,         '|3,5|'"
   })
-  void aDiffLeadsFromASnapshotToThis(String from, String diff, String to) {
+  void aDiffLeadsFromASnapshotToTheExpectedState(String from, String diff, String to) {
     assertThat(DiffChain.apply(snap(from), diff(diff))).isEqualTo(snap(to));
   }
 
@@ -44,7 +44,7 @@ class DiffChainTest {
     "'|4|',   3-->8 C, NOT_APPLICABLE",
     "'|3,9|', 3-->8 C, NOT_APPLICABLE"
   })
-  void aDiffThatIsNotApplicableIsRefused(String from, String diff, Relation relation) {
+  void anInapplicableDiffIsRefused(String from, String diff, Relation relation) {
     assertThat(DiffChain.relation(snap(from), diff(diff))).isEqualTo(relation);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> DiffChain.apply(snap(from), diff(diff)))
@@ -60,7 +60,7 @@ class DiffChainTest {
     "'|0,2|-->|3,7|', 3-->9 M,           '|0,2|-->|9|'",
     "0-->3,           '|3|-->|4,8| M',   '|0|-->|4,8|'"
   })
-  void twoDiffsMergeToThis(String earlier, String later, String merged) {
+  void twoDiffsMergeIntoTheExpectedDiff(String earlier, String later, String merged) {
     assertThat(DiffChain.canMerge(diff(earlier), diff(later))).isTrue();
     assertThat(DiffChain.merge(diff(earlier), diff(later)))
         .isEqualTo(diff(merged, diff(later).time()));
@@ -76,14 +76,14 @@ class DiffChainTest {
     "0-->3 C, 3-->4 M,   the first was compared",
     "0-->3,   3-->4 MC,  the second was compared"
   })
-  void theseCannotBeMerged(String earlier, String later, String why) {
+  void incompatibleDiffsCannotBeMerged(String earlier, String later, String why) {
     assertThat(DiffChain.canMerge(diff(earlier), diff(later))).as(why).isFalse();
     assertThatIllegalArgumentException()
         .isThrownBy(() -> DiffChain.merge(diff(earlier), diff(later)));
   }
 
   @Test
-  void theChainTakesWhatLeadsFurthestAndStopsAtAHole() {
+  void theChainTakesTheFurthestReachingDiffAndStopsAtAGap() {
     assertThat(
             ReferenceChain.from(
                 snap("|1|"), diffs("0-->1", "0-->3", "1-->2", "2-->4", "3-->4", "5-->6")))
@@ -91,13 +91,13 @@ class DiffChainTest {
   }
 
   @Test
-  void ofDiffsThatLeadEquallyFarTheShorterIsTaken() {
+  void theShorterDiffWinsIfTwoReachEquallyFar() {
     assertThat(ReferenceChain.from(snap("|1|"), diffs("0-->3", "1-->3")))
         .containsExactly(diff("1-->3"));
   }
 
   @Test
-  void aComparedDiffIsTakenAtItsBeginOnly() {
+  void aComparedDiffAppliesOnlyAtItsBeginning() {
     assertThat(ReferenceChain.from(snap("|3|"), diffs("3-->8 C", "2-->5"))).hasSize(1);
     assertThat(ReferenceChain.from(snap("|2|"), diffs("3-->8 C", "2-->5")))
         .containsExactly(diff("2-->5"));
@@ -105,12 +105,12 @@ class DiffChainTest {
 
   @ParameterizedTest
   @CsvSource({"5, true", "6, true", "7, true", "8, true", "3, false", "4, false", "9, false"})
-  void aGidIsReachedWhereAChainEndsThere(long gid, boolean reached) {
+  void aGidIsReachedIfAChainEndsThere(long gid, boolean reached) {
     assertThat(ReferenceChain.reaches(snap("|0,5|"), HISTORY, gid)).isEqualTo(reached);
   }
 
   @Test
-  void aGidIsReachedAlsoWhereAMergedDiffLeadsBeyondIt() {
+  void aGidIsReachedEvenIfAMergedDiffExtendsBeyondIt() {
     assertThat(ReferenceChain.within(snap("|5|"), diffs("5-->6", "6-->7 M", "5-->7"), 6))
         .isEqualTo(diffs("5-->6"));
   }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The rule of maximum progress, written as simply as possible. The archive's index must choose the
+ * The maximum-progress rule, written as simply as possible. The archive's index must choose the
  * same chains.
  */
 public final class ReferenceChain {

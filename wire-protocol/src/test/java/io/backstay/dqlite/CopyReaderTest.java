@@ -32,7 +32,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void whatIsEncodedIsWhatARealNodeWrote() throws Exception {
+  void theEncodingMatchesWhatARealNodeWrote() throws Exception {
     Path segment = real().resolve("0000000000000001-0000000000000001");
     RaftEntry first = Segment.read(segment, 1).entries().getFirst();
     byte[] members = Configuration.read(first.data()).encoded();
@@ -47,7 +47,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void eachDamagedByteOfASnapshotIsNoticed() throws Exception {
+  void eachDamagedByteOfASnapshotIsDetected() throws Exception {
     byte[] data = Files.readAllBytes(real().resolve(SNAPSHOT));
     for (int at : List.of(20, 500, 20_000, data.length - 1)) {
       NodeFiles node = new NodeFiles(directory, at);
@@ -86,7 +86,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void anUnfinishedSnapshotIsNoDamage() {
+  void anUnfinishedSnapshotIsNotDamage() {
     NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).snapshot(1, 5);
     node.delete("snapshot-1-5-1").write("tmp-snapshot-1-8-1", new byte[5]);
     assertThat(kinds(node)).containsExactly(Kind.INTERRUPTED_WRITE);
@@ -102,9 +102,12 @@ class CopyReaderTest {
     assertThat(node.read().end()).isEqualTo(new Position(2, 12));
   }
 
-  /** A power failure leaves an incomplete write at the end. The node had not acknowledged it. */
+  /**
+   * A power failure leaves an incomplete write at the end. The node had not acknowledged that
+   * write.
+   */
   @Test
-  void aWriteThatWasNotFinishedIsNoDamage() {
+  void anUnfinishedWriteIsNotDamage() {
     NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
     node.flip("open-3", 8 + 48 + 40);
     assertThat(kinds(node)).containsExactly(Kind.INTERRUPTED_WRITE);
@@ -113,7 +116,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void damageInTheMiddleIsNotTakenForTheEnd() {
+  void damageInTheMiddleIsNotMistakenForTheEnd() {
     NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1, 1);
     node.flip("open-3", 8 + 48 + 40);
     assertThat(kinds(node)).containsExactly(Kind.LOG_ENTRIES_LOST);
@@ -121,7 +124,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void aMissingEndIsNoticed() {
+  void aMissingEndIsDetected() {
     NodeFiles open = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
     assertThat(kinds(open.cut("open-3", 90))).containsExactly(Kind.LOG_ENTRIES_LOST);
     assertThat(open.read().isEndWhole()).isFalse();
@@ -132,9 +135,9 @@ class CopyReaderTest {
     assertThat(closed.read().isEndWhole()).isFalse();
   }
 
-  /** The library does this when it starts, and silently loses acknowledged entries. */
+  /** The library quarantines such a segment at startup, and silently loses acknowledged entries. */
   @Test
-  void aNodeThatPutASegmentAsideIsNotWholeUntilALaterLeaderHelped() {
+  void aNodeThatQuarantinedASegmentIsIncompleteUntilALaterLeaderRepairsIt() {
     NodeFiles node = new NodeFiles(directory, 1).closed(1, 9, 1).open(3, 10, 1, 1);
     byte[] open = node.bytes("open-3");
     node.delete("open-3").write("corrupt-1766423792-open-3", open);
@@ -144,7 +147,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void aHoleBehindTheSnapshotIsDamageAndOneBeforeItIsNot() {
+  void aGapIsDamageAfterTheSnapshotButNotBeforeIt() {
     NodeFiles node = new NodeFiles(directory, 1).snapshot(1, 5).closed(6, 9, 1).closed(12, 15, 1);
     assertThat(node.read().damages())
         .singleElement()
@@ -154,7 +157,7 @@ class CopyReaderTest {
   }
 
   @Test
-  void aDirectoryOfSomethingElseIsRefused() throws IOException {
+  void anUnrelatedDirectoryIsRefused() throws IOException {
     Files.writeString(directory.resolve("notes.txt"), "shopping");
     assertThatThrownBy(() -> CopyReader.read(directory)).isInstanceOf(DamagedFileException.class);
   }

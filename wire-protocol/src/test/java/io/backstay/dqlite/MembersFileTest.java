@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class MembersFileTest {
   @Test
-  void aFileThatAPersonWroteIsRead() throws IOException {
+  void aHandWrittenFileIsRead() throws IOException {
     String yaml =
         """
         ---
@@ -28,7 +28,7 @@ class MembersFileTest {
   }
 
   @Test
-  void anErrorNamesItsPlace() {
+  void anErrorNamesItsPosition() {
     refuses("- Adress: 10.0.0.1:9001\n  ID: 1", "line 1", "Adress");
     refuses("- Address: 10.0.0.1:9001\n  ID: one", "10.0.0.1:9001", "'one'");
     refuses("- Address: 10.0.0.1:9001\n  ID: 1\n  Role: 5", "10.0.0.1:9001", "'5'");

@@ -47,9 +47,9 @@ class NewestTest {
         .containsExactly(two.directory());
   }
 
-  /** The third node was recovered alone; then the other two were started again. */
+  /** The third node was recovered alone; then the other two were restarted. */
   @Test
-  void oldNodesThatWentOnAfterARecoveryAreAnotherCluster() throws Exception {
+  void oldNodesThatKeptRunningAfterARecoveryAreADifferentCluster() throws Exception {
     three.closed(1, 20, 1);
     Configuration alone = new Configuration(List.of(NodeFiles.member(3)));
     Path made =
@@ -64,7 +64,7 @@ class NewestTest {
     assertThat(newest.split().orElseThrow().old())
         .extracting(NodeCopy::directory)
         .containsExactly(one.directory());
-    assertThatThrownBy(newest::requireOneCluster).hasMessageContaining("two clusters");
+    assertThatThrownBy(newest::requireOneCluster).hasMessageContaining("two different clusters");
   }
 
   @Test
@@ -80,7 +80,7 @@ class NewestTest {
 
     assertThat(newest.acknowledged()).isEqualTo(Acknowledged.SPLIT);
     assertThat(newest.split().orElseThrow().index()).isEqualTo(11);
-    assertThatThrownBy(newest::requireOneCluster).hasMessageContaining("two clusters");
+    assertThatThrownBy(newest::requireOneCluster).hasMessageContaining("two different clusters");
   }
 
   @Test
@@ -91,9 +91,9 @@ class NewestTest {
     assertThat(newest(two).acknowledged()).isEqualTo(Acknowledged.UNKNOWN);
   }
 
-  /** LXD has no such file. */
+  /** LXD has no info file. */
   @Test
-  void aCopyWithoutInfoHasItsAddressAsName() throws IOException {
+  void aCopyWithoutInfoIsNamedByItsAddress() throws IOException {
     one.closed(1, 20, 1).delete("info.yaml");
     assertThat(newest(one).wholeVoters()).isEmpty();
     Path named = directory.resolve(NodeFiles.member(1).address());
@@ -138,7 +138,7 @@ class NewestTest {
   }
 
   @Test
-  void withoutAnotherNodeTheLossIsStated() throws IOException {
+  void theLossIsReportedIfThereIsNoOtherNode() throws IOException {
     one.of(1).snapshot(1, 5).closed(12, 20, 1);
     Newest newest = newest(one);
     assertThat(newest.position()).isEqualTo(new Position(1, 5));

@@ -11,7 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Creates the directory of a node. The data of an entry depend only on its index and term. */
+/** Creates the directory of a node. An entry's data depends only on its index and term. */
 final class NodeFiles {
   static final int COMMAND = 1;
   private final Path directory;
@@ -100,7 +100,7 @@ final class NodeFiles {
         .array();
   }
 
-  /** Renames a segment, as a node does that cannot load it. */
+  /** Renames a segment, as a node does when it cannot load it. */
   NodeFiles quarantine(long nanos, String name) {
     return write("corrupt-%d-%s".formatted(nanos, name), bytes(name)).delete(name);
   }

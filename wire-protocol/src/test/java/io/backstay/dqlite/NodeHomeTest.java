@@ -46,17 +46,17 @@ class NodeHomeTest {
 
   /** After a crash, each step may be repeated. */
   @Test
-  void theNewDirectoryTakesThePlaceOfTheOldOneWhichStays() throws Exception {
+  void theNewDirectoryReplacesTheOldOneWhichIsKept() throws Exception {
     NodeFiles node = node();
     Path key = node.directory().resolve("cluster.key");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
     Position end = send(node);
     NodeHome home = home(node.directory());
     String state = home.state();
-    for (int i = 0; i < 2; i++) home.putAside(RUN, state, end);
+    for (int i = 0; i < 2; i++) home.setAside(RUN, state, end);
     assertThat(node.directory()).doesNotExist();
     for (int i = 0; i < 2; i++) home.install(RUN);
-    home.putBack(RUN);
+    home.rollBack(RUN);
     assertThat(CopyReader.read(node.directory()).end()).isEqualTo(end);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(key)))
         .isEqualTo("rw-r-----");
@@ -65,13 +65,13 @@ class NodeHomeTest {
   }
 
   @Test
-  void aNodeThatWasNotExchangedIsLeftAsItWas() throws Exception {
+  void aNodeThatWasNotExchangedIsLeftUnchanged() throws Exception {
     NodeFiles node = node();
     Position end = send(node);
     NodeHome home = home(node.directory());
     String state = home.state();
-    home.putAside(RUN, state, end);
-    for (int i = 0; i < 2; i++) home.putBack(RUN);
+    home.setAside(RUN, state, end);
+    for (int i = 0; i < 2; i++) home.rollBack(RUN);
     assertThat(home.state()).isEqualTo(state);
     assertThat(directory.toFile().list()).containsExactlyInAnyOrder("node1", "ready");
   }
@@ -82,7 +82,7 @@ class NodeHomeTest {
     Position end = send(node);
     String state = home(node.directory()).state();
     node.open(1, 10, 2);
-    assertThatThrownBy(() -> home(node.directory()).putAside(RUN, state, end))
+    assertThatThrownBy(() -> home(node.directory()).setAside(RUN, state, end))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("has run since");
     assertThat(node.read().end()).isEqualTo(new Position(2, 10));
@@ -94,14 +94,14 @@ class NodeHomeTest {
     Position end = send(node);
     NodeHome home = home(node.directory());
     home.write(RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
-    assertThatThrownBy(() -> home.putAside(RUN, home.state(), end))
-        .hasMessageContaining("did not arrive");
+    assertThatThrownBy(() -> home.setAside(RUN, home.state(), end))
+        .hasMessageContaining("differs from what was sent");
     assertThat(node.directory()).exists();
   }
 
-  /** The server at which the files are may have been taken over. */
+  /** The server that holds the files may be compromised. */
   @Test
-  void noFileLeadsOutOfTheDirectoryRuleU9() {
+  void noFileEscapesTheDirectoryRuleU9() {
     for (String name : List.of("../open-1", "/etc/cron.d/open-1", "passwd"))
       assertThatThrownBy(() -> new NodeHome.StoredFile(name, 1))
           .isInstanceOf(IllegalArgumentException.class);
@@ -112,16 +112,16 @@ class NodeHomeTest {
     NodeFiles node = node();
     assertThatThrownBy(() -> NodeHome.find(node.directory(), _ -> Optional.of("process 7 (lxd)")))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("still runs");
+        .hasMessageContaining("is still running");
   }
 
   /** A program that finds no directory creates a new one. */
   @Test
-  void aProgramThatWasStartedTooEarlyIsInTheWay() throws Exception {
+  void aProgramStartedTooEarlyBlocksTheExchange() throws Exception {
     NodeFiles node = node();
     Position end = send(node);
     NodeHome home = home(node.directory());
-    home.putAside(RUN, home.state(), end);
+    home.setAside(RUN, home.state(), end);
     Files.createDirectory(node.directory());
     assertThatThrownBy(() -> home.install(RUN)).hasMessageContaining("started too early");
     Files.delete(node.directory());
@@ -130,11 +130,11 @@ class NodeHomeTest {
   }
 
   @Test
-  void aDirectoryThatWasPutAsideByAnInterruptedRunIsNamed() throws Exception {
+  void aDirectoryRenamedByAnInterruptedRunIsReported() throws Exception {
     NodeFiles node = node();
     Position end = send(node);
     NodeHome home = home(node.directory());
-    home.putAside(RUN, home.state(), end);
+    home.setAside(RUN, home.state(), end);
     assertThatThrownBy(() -> NodeHome.find(node.directory(), _ -> Optional.empty()))
         .satisfies(
             e -> assertThat(((RefusedException) e).refusal().next()).contains("node1.old-" + RUN));
@@ -142,23 +142,23 @@ class NodeHomeTest {
 
   /** MicroK8s uses a symbolic link, and administrators move directories to larger disks. */
   @Test
-  void behindALinkTheDirectoryItselfIsExchanged() throws Exception {
+  void theDirectoryBehindALinkIsExchangedInsteadOfTheLink() throws Exception {
     NodeFiles node = node();
     Path link = Files.createSymbolicLink(directory.resolve("current"), Path.of("node1"));
     NodeHome found = NodeHome.find(link, _ -> Optional.empty());
     assertThat(found.path()).isEqualTo(node.directory().toRealPath());
-    found.putAside(RUN, found.state(), send(node));
+    found.setAside(RUN, found.state(), send(node));
     assertThat(home(link).path()).isEqualTo(found.path());
   }
 
-  /** Another user could have put it there (rule U5). */
+  /** Another user could have planted the link (rule U5). */
   @Test
-  void aLinkInThePlaceOfTheNewDirectoryIsNotFollowed() throws Exception {
+  void aLinkInPlaceOfTheNewDirectoryIsNotFollowed() throws Exception {
     NodeHome home = home(node().directory());
     Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
     Files.createSymbolicLink(Path.of(home.path() + ".recovered-" + RUN), elsewhere);
     assertThatThrownBy(() -> home.write(RUN, "metadata1", 0, new byte[1]))
-        .hasMessageContaining("a link is in the place");
+        .hasMessageContaining("a link where the new directory should be");
     assertThat(elsewhere).isEmptyDirectory();
   }
 
@@ -169,9 +169,9 @@ class NodeHomeTest {
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xrwx"));
     assertThatThrownBy(() -> NodeHome.find(node.directory(), _ -> Optional.empty()))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("another user could exchange");
+        .hasMessageContaining("another user could replace");
     assertThatThrownBy(() -> home(node.directory()).write(RUN, "metadata1", 0, new byte[1]))
-        .hasMessageContaining("another user could exchange");
+        .hasMessageContaining("another user could replace");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     NodeHome.find(node.directory(), _ -> Optional.empty());
   }

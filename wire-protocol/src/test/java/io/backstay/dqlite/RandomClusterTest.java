@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Clusters that elect leaders, replicate, lose messages and nodes, and then lose files. If the tool
- * reports that all acknowledged entries are there, this is true (rule P21).
+ * reports that all acknowledged entries are present, they really are (rule P21).
  */
 class RandomClusterTest {
   private static final int HISTORIES = 150;
@@ -36,7 +36,7 @@ class RandomClusterTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void whatIsSaidToBeCompleteIsComplete(long seed) throws IOException {
+  void aResultReportedAsCompleteIsComplete(long seed) throws IOException {
     Random random = new Random(seed);
     int complete = 0;
     for (int i = 0; i < HISTORIES; i++) {

@@ -48,7 +48,7 @@ class RecoveryTest {
   }
 
   @Test
-  void aFailureLeavesNothing() throws IOException {
+  void aFailureLeavesNothingBehind() throws IOException {
     NodeFiles one = new NodeFiles(directory, 1).closed(1, 9, 2);
     Newest newest = newest(one);
     one.flip("0000000000000001-0000000000000009", 300);

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class ExclusionTest {
   /** A replication may take days (rule R0a). */
   @Test
-  void whatOnlyReadsPointsHoldsUpNoBackup() {
+  void operationsThatOnlyReadPointsBlockNoBackup() {
     for (OperationKind reading : List.of(REPLICATE, RESTORE, VERIFY)) {
       assertThat(Exclusion.reserves(reading)).as("%s", reading).isFalse();
       for (OperationKind backup : List.of(FULL_BACKUP, HASH_BACKUP, SNAPSHOT))

@@ -19,7 +19,7 @@ class HistoryTest {
   }
 
   @Test
-  void inOneHistoryTheRevisionDecides() {
+  void theRevisionDecidesWithinOneHistory() {
     assertThat(at(original, 58).continues(at(original, 57))).isTrue();
     assertThat(at(original, 57).continues(at(original, 57))).isTrue();
     assertThat(at(original, 57).continues(at(original, 58))).isFalse();
@@ -36,14 +36,14 @@ class HistoryTest {
   }
 
   @Test
-  void aHigherRevisionOfASiblingCountsNothing() {
+  void aHigherRevisionOfASiblingDoesNotCount() {
     History other = original.fork(57, random);
     assertThat(at(other, 1L << 40).continues(at(rehearsal, 58))).isFalse();
     assertThat(at(rehearsal, 58).continues(at(other, 1L << 40))).isFalse();
   }
 
   @Test
-  void aRehearsalOfARehearsalComesFromBoth() {
+  void aRehearsalOfARehearsalDescendsFromBoth() {
     History third = rehearsal.fork(80, random);
     assertThat(third.comesFrom(rehearsal.id())).isTrue();
     assertThat(third.comesFrom(original.id())).isTrue();
@@ -54,7 +54,7 @@ class HistoryTest {
   }
 
   @Test
-  void itsSizeIsLimitedAndTheOldestForksAreForgotten() {
+  void aHistoryIsLimitedInSizeAndDropsTheOldestForks() {
     History newest = original;
     for (int i = 0; i < 100; i++) newest = newest.fork(i, random);
     assertThat(newest.forks()).hasSize(64);
@@ -62,7 +62,7 @@ class HistoryTest {
   }
 
   @Test
-  void itTravelsAsItIs() throws Exception {
+  void aHistorySurvivesSerialization() throws Exception {
     CatalogMark mark = at(rehearsal, 58);
     assertThat(Cbor.read(Cbor.write(mark), CatalogMark.class)).isEqualTo(mark);
     assertThatThrownBy(() -> new History("../x", List.of())).hasMessageContaining("../x");

@@ -9,14 +9,14 @@ import org.junit.jupiter.api.Test;
 /** The interval between a volume's cuts (rule M1). */
 class LogPlanTest {
   @Test
-  void anIntervalOfItsOwnIsKept() throws Exception {
+  void aCustomIntervalIsKept() throws Exception {
     LogPlan plan = new LogPlan("/dev/l", 1024, 64, OnLogFull.OVERFLOW, 60);
     assertThat(Cbor.read(Cbor.write(plan), LogPlan.class)).isEqualTo(plan);
   }
 
   @Test
-  void nobodyMakesCutsMoreOftenThanOnceASecond() {
+  void theCutIntervalIsAtLeastOneSecond() {
     assertThatThrownBy(() -> new LogPlan("/dev/l", 1024, 64, OnLogFull.OVERFLOW, 0))
-        .hasMessageContaining("every 1 to 86400 s");
+        .hasMessageContaining("must be between 1 and 86400 seconds");
   }
 }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /** The preview of a removal does not grow with the number of points. */
 class RemovalSummaryTest {
-  /** Can be read only once. */
+  /** Can be iterated only once. */
   private static Iterable<RemovalDecision> points(long count, LongPredicate stays) {
     Stream<RemovalDecision> all =
         LongStream.range(0, count)
@@ -30,7 +30,7 @@ class RemovalSummaryTest {
   }
 
   @Test
-  void aMillionPointsWithFewDecisionsAreFewRows() throws Exception {
+  void aMillionPointsWithFewDecisionsNeedFewRows() throws Exception {
     RemovalSummary summary = RemovalSummary.of(points(1_000_000, g -> g == 0 || g >= 900_000), 0);
     assertThat(summary.rows()).extracting(Row::points).containsExactly(1L, 899_999L, 100_000L);
     assertThat(summary.kept()).isEqualTo(100_001);

@@ -24,7 +24,7 @@ public abstract class BlockDeviceContract {
   /** A new device full of zeroes, the only one in the test. */
   protected abstract BlockDevice create(long sizeBytes) throws IOException;
 
-  /** The same device, opened again for writing after the first was closed. */
+  /** The same device, reopened for writing after it was closed. */
   protected abstract BlockDevice reopen() throws IOException;
 
   /** Enlarges the device while it is open here, as another program could. */
@@ -53,7 +53,7 @@ public abstract class BlockDeviceContract {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void anySequenceOfWritesAndZeroesIsReadBackAlsoAfterReopening(long seed) throws IOException {
+  void anySequenceOfWritesAndZeroesIsReadBackEvenAfterReopening(long seed) throws IOException {
     Random random = new Random(seed);
     byte[] expected = new byte[size(ODD_BYTES)];
     try (BlockDevice device = create(expected.length)) {
@@ -74,7 +74,7 @@ public abstract class BlockDeviceContract {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void whatNextDataSkipsIsZero(long seed) throws IOException {
+  void nextDataSkipsOnlyZeroes(long seed) throws IOException {
     Random random = new Random(seed);
     byte[] expected = new byte[size(ODD_BYTES)];
     try (BlockDevice device = create(expected.length)) {
@@ -90,7 +90,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void aWriteTakesTheBuffersPositionAndLimitAndMovesThePosition() throws IOException {
+  void aWriteUsesTheBuffersPositionAndLimitAndAdvancesThePosition() throws IOException {
     try (BlockDevice device = create(MIB)) {
       ByteBuffer buffer = BufferPool.aligned(3 * 4096);
       for (int i = 0; i < buffer.capacity(); i++) buffer.put(i, (byte) (i / 4096 + 1));
@@ -109,7 +109,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void aRangeThatIsNotTheDevicesIsABugOfTheCaller() throws IOException {
+  void aRangeOutsideTheDeviceIsACallerBug() throws IOException {
     try (BlockDevice device = create(MIB)) {
       ByteBuffer block = BufferPool.aligned(4096);
       assertThatThrownBy(() -> device.read(MIB, block))
@@ -127,7 +127,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void whereAlignmentMattersCrookedRangesAndBuffersAreRefused() throws IOException {
+  void misalignedRangesAndBuffersAreRefusedWhereAlignmentMatters() throws IOException {
     try (BlockDevice device = create(MIB)) {
       if (device.alignmentBytes() == 1) {
         device.write(1, ByteBuffer.wrap(new byte[] {7, 7}));
@@ -147,7 +147,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void nothingHappensWithAnEmptyRange() throws IOException {
+  void anEmptyRangeDoesNothing() throws IOException {
     try (BlockDevice device = create(MIB)) {
       device.read(0, BufferPool.aligned(4096).limit(0));
       device.write(MIB, BufferPool.aligned(4096).limit(0));
@@ -171,7 +171,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void manyThreadsUseItAtOnce() throws Exception {
+  void manyThreadsCanUseADeviceConcurrently() throws Exception {
     int threads = 8;
     try (BlockDevice device = create((long) threads * MIB)) {
       List<Thread> running = new ArrayList<>();
@@ -198,7 +198,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void anInterruptDisturbsNoOperationAndIsKept() throws Exception {
+  void anInterruptDisturbsNoOperationAndIsPreserved() throws Exception {
     try (BlockDevice device = create(MIB)) {
       Thread.currentThread().interrupt();
       write(device, 0, filled(4096, 9));
@@ -214,7 +214,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void interruptsFromOutsideHurtNoOtherThread() throws Exception {
+  void interruptsDoNotAffectOtherThreads() throws Exception {
     try (BlockDevice device = create(4 * MIB)) {
       AtomicReference<Throwable> failure = new AtomicReference<>();
       Thread victim =
@@ -258,7 +258,7 @@ public abstract class BlockDeviceContract {
   }
 
   @Test
-  void aFileIsMadeLongerWhileItIsOpenAndABlockDeviceIsNot() throws IOException {
+  void anOpenFileCanBeEnlargedButABlockDeviceCannot() throws IOException {
     try (BlockDevice device = create(size(ODD_BYTES))) {
       long before = device.sizeBytes();
       if (!anySize()) {

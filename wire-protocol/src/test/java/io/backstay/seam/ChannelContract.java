@@ -31,7 +31,7 @@ public abstract class ChannelContract {
 
   protected static final Peer ARCHIVE = new Peer("contract", "a0", Role.ARCHIVE);
 
-  /** Number of 1 MiB frames that no network accepts without a receiver. */
+  /** Number of 1 MiB frames that no network can buffer if nothing receives them. */
   private static final int FRAMES_TOO_MANY = 256;
 
   private Network.Listener listener;
@@ -101,7 +101,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void checksumsAreTheSendersAndNotComputedAnewOnTheWay() throws Exception {
+  void checksumsComeFromTheSenderAndAreNotRecomputed() throws Exception {
     byte[] content = content(200_000);
     Frame frame = frame(content, () -> {});
     content[70_000] ^= 1;
@@ -128,7 +128,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void aSentPayloadIsReleasedOnceAlsoWhenTheConnectionIsGone() throws Exception {
+  void aSentPayloadIsReleasedOnceEvenIfTheConnectionIsLost() throws Exception {
     AtomicInteger released = new AtomicInteger();
     CompletableFuture<Void> sending =
         fork(() -> send(near, frame(content(1000), released::incrementAndGet)));
@@ -141,7 +141,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void aSenderWaitsForAReceiverThatTakesNothing() throws Exception {
+  void aSenderWaitsForAReceiverThatReadsNothing() throws Exception {
     AtomicInteger sent = new AtomicInteger();
     byte[] content = content(1 << 20);
     CompletableFuture<Thread> thread = new CompletableFuture<>();
@@ -163,7 +163,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void closingWakesTheOwnReceiverAndSender() throws Exception {
+  void closingWakesTheLocalReceiverAndSender() throws Exception {
     CompletableFuture<Frame> receiving = fork(() -> near.receive());
     CompletableFuture<Void> sending =
         fork(() -> {
@@ -190,7 +190,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void anInterruptedReceiverStopsAndTheChannelStays() throws Exception {
+  void anInterruptedReceiverStopsAndTheChannelStaysOpen() throws Exception {
     CompletableFuture<Thread> thread = new CompletableFuture<>();
     CompletableFuture<Frame> receiving =
         fork(() -> {
@@ -205,7 +205,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void manyConnectionsLiveBesideEachOther() throws Exception {
+  void manyConnectionsCanCoexist() throws Exception {
     for (int i = 0; i < 20; i++) {
       CompletableFuture<Channel> accepted = fork(() -> listener.accept());
       try (Channel ours = network(STORAGE).connect(listener.address());
@@ -223,7 +223,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void whereNobodyListensTheErrorNamesTheAddress() throws IOException {
+  void theErrorNamesTheAddressIfNothingListens() throws IOException {
     String address = listener.address();
     listener.close();
     assertThatThrownBy(() -> network(STORAGE).connect(address))
@@ -232,7 +232,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void anAddressIsTakenOnce() throws IOException {
+  void anAddressCanBeBoundOnlyOnce() throws IOException {
     assertThatThrownBy(() -> network(ARCHIVE).listen(listener.address()))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(listener.address());
@@ -242,7 +242,7 @@ public abstract class ChannelContract {
   }
 
   @Test
-  void aClosedListenerWakesWhoAccepts() throws Exception {
+  void closingAListenerWakesTheAcceptingThread() throws Exception {
     CompletableFuture<Channel> accepting = fork(() -> listener.accept());
     listener.close();
     assertThatThrownBy(accepting::get).hasCauseInstanceOf(ChannelClosedException.class);

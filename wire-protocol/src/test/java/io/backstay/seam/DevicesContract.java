@@ -21,14 +21,14 @@ public abstract class DevicesContract {
 
   protected abstract Devices devices();
 
-  /** An absolute path with this name, in a directory that is empty at first. */
+  /** An absolute path with this name, in a directory that is initially empty. */
   protected abstract String path(String name);
 
-  /** A block device with 8 MiB of zeroes, or empty if the test may not have one. */
+  /** A block device with 8 MiB of zeroes, or empty if the test cannot get one. */
   protected abstract Optional<String> blockDevice() throws IOException;
 
   @Test
-  void nothingIsAtANewPath() throws IOException {
+  void nothingExistsAtANewPath() throws IOException {
     String path = path("none");
     assertThat(devices().examine(path)).isEqualTo(DeviceFacts.absent(path));
     assertThatThrownBy(() -> devices().openReadOnly(path)).isInstanceOf(NoSuchFileException.class);
@@ -38,7 +38,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aCloneIsAFileOfItsOwnOrIsNotMade() throws IOException {
+  void aCloneIsAnIndependentFileOrIsNotCreated() throws IOException {
     String from = path("from");
     String to = path("to");
     try (BlockDevice source = devices().create(from, MIB)) {
@@ -59,7 +59,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aCreatedFileHasItsSizeAndIsNotEmptyAnyMore() throws IOException {
+  void aCreatedFileHasItsSizeAndIsNoLongerEmpty() throws IOException {
     String path = path("target");
     try (BlockDevice device = devices().create(path, 3 * MIB)) {
       assertThat(device.sizeBytes()).isEqualTo(3 * MIB);
@@ -73,7 +73,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void theFileSystemOfAPathHasASizeAlsoWhereNothingIsYet() throws IOException {
+  void theFileSystemSizeIsKnownEvenForAPathThatDoesNotExistYet() throws IOException {
     long bytes = devices().fileSystemBytes(path("target"));
     devices().create(path("target"), MIB).close();
     assertThat(bytes).isGreaterThan(MIB).isEqualTo(devices().fileSystemBytes(path("target")));
@@ -82,7 +82,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aFileOfLengthZeroIsEmptyAndIsTakenWithItsIdentity() throws IOException {
+  void aZeroLengthFileIsEmptyAndIsReusedWithItsIdentity() throws IOException {
     String path = path("target");
     devices().create(path, 0).close();
     DeviceFacts before = devices().examine(path);
@@ -93,7 +93,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void nothingIsCreatedOverAFileWithBytesOrWithoutADirectory() throws IOException {
+  void nothingIsCreatedOverANonEmptyFileOrWithoutADirectory() throws IOException {
     String path = path("target");
     devices().create(path, 1).close();
     assertThatThrownBy(() -> devices().create(path, 1))
@@ -120,7 +120,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aPathThatIsNotAbsoluteIsRefused() {
+  void aRelativePathIsRefused() {
     assertThatThrownBy(() -> devices().examine("source"))
         .isInstanceOf(UnusablePathException.class)
         .hasMessageContaining("absolute");
@@ -138,7 +138,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void whatWasOpenedForReadingIsNotWritten() throws IOException {
+  void aDeviceOpenedForReadingCannotBeWritten() throws IOException {
     String path = path("source");
     devices().create(path, MIB).close();
     try (BlockDevice device = devices().openReadOnly(path)) {
@@ -151,7 +151,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aReaderSeesWhatAWriterWroteAtOnce() throws IOException {
+  void aReaderSeesWritesImmediately() throws IOException {
     String path = path("source");
     devices().create(path, MIB).close();
     try (BlockDevice reader = devices().openReadOnly(path);
@@ -162,7 +162,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aSourceThatBecameShorterIsAnErrorThatNamesTheOffset() throws IOException {
+  void aSourceThatShrankIsAnErrorThatNamesTheOffset() throws IOException {
     String path = path("source");
     devices().create(path, MIB).close();
     try (BlockDevice device = devices().openReadOnly(path)) {
@@ -180,7 +180,7 @@ public abstract class DevicesContract {
   protected abstract void shorten(String path, long sizeBytes) throws IOException;
 
   @Test
-  void aStampIsEqualUntilSomethingIsWritten() throws IOException {
+  void aStampIsUnchangedUntilSomethingIsWritten() throws IOException {
     String path = path("source");
     devices().create(path, MIB).close();
     ChangeStamp before = devices().changeStamp(path);
@@ -270,7 +270,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void bytesBetweenTheEndsOfABlockDeviceAreNotLookedAt() throws IOException {
+  void bytesBetweenTheEndsOfABlockDeviceAreNotExamined() throws IOException {
     String path = someBlockDevice();
     try (BlockDevice device = devices().openWritable(path)) {
       BlockDeviceContract.write(device, MIB, BlockDeviceContract.filled(4096, 1));
@@ -280,7 +280,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aBlockDeviceIsWrittenByOneAtATime() throws IOException {
+  void aBlockDeviceHasOneWriterAtATime() throws IOException {
     String path = someBlockDevice();
     try (BlockDevice device = devices().openWritable(path)) {
       assertThatThrownBy(() -> devices().openWritable(path))
@@ -295,7 +295,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void theStampOfABlockDeviceTellsWritesAndZeroes() throws IOException {
+  void theStampOfABlockDeviceReflectsWritesAndZeroes() throws IOException {
     String path = someBlockDevice();
     ChangeStamp first = devices().changeStamp(path);
     assumeThat(first.known()).as("this system counts writes").isTrue();
@@ -317,7 +317,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void whatOneHasForItselfNobodyElseGets() throws IOException {
+  void anExclusivelyOpenedDeviceIsRefusedToOthers() throws IOException {
     String path = path("log");
     devices().create(path, MIB).close();
     try (BlockDevice first = devices().openAlone(path, Devices.Caching.CACHED)) {
@@ -340,12 +340,15 @@ public abstract class DevicesContract {
         .hasMessageContaining("replaced");
   }
 
-  /** Another program has it open for writing until it is closed, without any lock. */
+  /**
+   * Simulates another program that keeps the file open for writing, without a lock, until the
+   * result is closed.
+   */
   protected abstract Closeable writer(String path) throws IOException;
 
   /** A virtual machine, for example. */
   @Test
-  void whatAnotherProgramWritesIsReadAndNotWritten() throws IOException {
+  void aFileThatAnotherProgramWritesCanBeReadButNotWritten() throws IOException {
     String path = path("disk");
     devices().create(path, MIB).close();
     try (Closeable _ = writer(path)) {
@@ -358,7 +361,7 @@ public abstract class DevicesContract {
   }
 
   @Test
-  void aFileIsKnownByWhatItIsAndNotByItsName() throws IOException {
+  void aFileIsRecognisedByItsIdentityNotItsName() throws IOException {
     devices().create(path("a"), MIB).close();
     String identity = devices().deviceIdentity(path("a"));
     devices().rename(path("a"), path("b"));

@@ -25,7 +25,7 @@ public abstract class DirectoryContract {
   protected abstract Directory afterProcessDeath() throws IOException;
 
   @Test
-  void whatIsPublishedIsThereWholeAndReplacesTheOld() throws IOException {
+  void publishingReplacesTheOldContentAtomically() throws IOException {
     Directory directory = create();
     directory.publish("state", bytes("old and longer"));
     directory.publish("state", bytes("new"));
@@ -34,7 +34,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void namesAreListedSortedFilesAndDirectoriesAlike() throws IOException {
+  void fileAndDirectoryNamesAreListedInSortedOrder() throws IOException {
     Directory directory = create();
     assertThat(directory.list()).isEmpty();
     for (String name : new String[] {"b", "a.tmp", "A", "10", "9"}) directory.append(name).close();
@@ -46,7 +46,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void anAppendedFileGrowsAlsoOverReopeningAndIsCut() throws IOException {
+  void anAppendedFileGrowsAcrossReopeningAndCanBeTruncated() throws IOException {
     Directory directory = create();
     try (AppendFile file = directory.append("log")) {
       assertThat(file.sizeBytes()).isZero();
@@ -86,14 +86,14 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void aFileIsCutOnlyWhereItHasBytes() throws IOException {
+  void aFileCannotBeTruncatedPastItsEnd() throws IOException {
     try (AppendFile file = create().append("log")) {
       assertThatThrownBy(() -> file.truncate(1)).isInstanceOf(IllegalArgumentException.class);
     }
   }
 
   @Test
-  void aRenameReplacesAndTakesTheOldNameAway() throws IOException {
+  void aRenameReplacesTheTargetAndRemovesTheOldName() throws IOException {
     Directory directory = create();
     directory.publish("a", bytes("1"));
     directory.publish("b", bytes("2"));
@@ -117,7 +117,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void deletingTakesEverythingBelowAndNothingElse() throws IOException {
+  void deletingRemovesEverythingBelowAndNothingElse() throws IOException {
     Directory directory = create();
     directory.child("a").child("b").publish("c", bytes("1"));
     directory.child("a").publish("d", bytes("1"));
@@ -129,7 +129,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void whatIsNotThereIsSaidSo() throws IOException {
+  void aMissingEntryIsReportedAsMissing() throws IOException {
     Directory directory = create();
     assertThatThrownBy(() -> directory.read("none")).isInstanceOf(NoSuchFileException.class);
     assertThatThrownBy(() -> directory.openDevice("none")).isInstanceOf(NoSuchFileException.class);
@@ -138,7 +138,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void aFileIsNoDirectoryAndADirectoryNoFile() throws IOException {
+  void filesAndDirectoriesAreNotInterchangeable() throws IOException {
     Directory directory = create();
     directory.publish("file", bytes("1"));
     directory.child("folder");
@@ -152,7 +152,7 @@ public abstract class DirectoryContract {
 
   @ParameterizedTest
   @ValueSource(strings = {"", ".", "..", ".hidden", "a/b", "/", "nul\0"})
-  void otherNamesAreRefused(String name) throws IOException {
+  void invalidNamesAreRefused(String name) throws IOException {
     Directory directory = create();
     assertThatThrownBy(() -> directory.append(name)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> directory.delete(name)).isInstanceOf(IllegalArgumentException.class);
@@ -160,7 +160,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void theLongestNameIsTakenAndOneMoreIsRefused() throws IOException {
+  void theLongestNameIsAcceptedAndALongerOneIsRefused() throws IOException {
     Directory directory = create();
     directory.append("n".repeat(200)).close();
     assertThatThrownBy(() -> directory.append("n".repeat(201)))
@@ -177,7 +177,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void aDeviceIsMadeOfZeroesAndReplacesWhatWasThere() throws IOException {
+  void aNewDeviceIsZeroedAndReplacesTheExistingFile() throws IOException {
     Directory directory = create();
     directory.publish("image", bytes("old"));
     try (BlockDevice device = directory.createDevice("image", 1 << 20)) {
@@ -205,7 +205,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void theDeathOfTheProcessLosesNothing() throws IOException {
+  void aProcessCrashLosesNothing() throws IOException {
     Directory directory = create();
     directory.child("below").append("empty").close();
     AppendFile log = directory.append("log");
@@ -225,7 +225,7 @@ public abstract class DirectoryContract {
   }
 
   @Test
-  void anInterruptDisturbsNoOperationAndIsKept() throws IOException {
+  void anInterruptDisturbsNoOperationAndIsPreserved() throws IOException {
     Directory directory = create();
     Thread.currentThread().interrupt();
     directory.publish("state", bytes("1"));

@@ -21,7 +21,7 @@ public abstract class SharedMemoriesContract {
   }
 
   @Test
-  void whatWasWrittenIsThereWhenItIsOpenedAgain() throws IOException {
+  void writtenDataSurvivesReopening() throws IOException {
     try (SharedMemory memory = memories().create(NAME, BYTES)) {
       assertThat(memory.sizeBytes()).isEqualTo(BYTES);
       assertThat(memory.get(4096)).as("zero at first").isZero();
@@ -40,14 +40,14 @@ public abstract class SharedMemoriesContract {
   }
 
   @Test
-  void slicesAreForDirectIo() throws IOException {
+  void slicesAreSuitableForDirectIo() throws IOException {
     try (SharedMemory memory = memories().create(NAME, BYTES)) {
       assertThat(BufferPool.isAligned(memory.slice(8192, 4096))).isTrue();
     }
   }
 
   @Test
-  void aNewOneReplacesTheOldAndADeletedOneIsGone() throws IOException {
+  void aNewMemoryReplacesTheOldAndADeletedOneIsGone() throws IOException {
     try (SharedMemory memory = memories().create(NAME, BYTES)) {
       memory.set(0, 1);
     }
@@ -60,7 +60,7 @@ public abstract class SharedMemoriesContract {
   }
 
   @Test
-  void theBootHasAName() throws IOException {
+  void theBootHasAnId() throws IOException {
     assertThat(memories().bootId()).isNotBlank().isEqualTo(memories().bootId());
   }
 }

@@ -9,9 +9,9 @@ class SourceIdentityTest {
     return new SourceIdentity(device, "").mayGrow();
   }
 
-  /** A block device with another size may be another one. */
+  /** A block device with a different size may be a different device. */
   @Test
-  void volumesFollowFilesAndDisksOfVirtualMachinesThatGrow() {
+  void volumesGrowWithTheirFilesAndVirtualMachineDisks() {
     assertThat(mayGrow("file 12 34")).isTrue();
     assertThat(mayGrow(Devices.DISK_OF_VM + "be1293b6: vda")).isTrue();
     assertThat(mayGrow("serial 4711")).isFalse();

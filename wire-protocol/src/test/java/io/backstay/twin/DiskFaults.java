@@ -6,7 +6,7 @@ import java.util.List;
 
 /** The errors that a disk should simulate, by the path under which a file was opened. */
 final class DiskFaults {
-  /** No errors. Nobody may add any. */
+  /** An instance without errors. Do not add any. */
   static final DiskFaults NONE = new DiskFaults();
 
   private enum Access {

@@ -6,8 +6,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * A test or test class for which the fixed set has no time. It runs with {@code ./backstay test
- * --all}, and in the share that its name chooses. An annotated class stays together in one share,
+ * A test or test class that is too slow for the fixed set. It runs with {@code ./backstay test
+ * --all}, and in the share determined by its name. An annotated class stays together in one share,
  * whereas an annotated method must work without the other methods of its class.
  */
 @Target({ElementType.TYPE, ElementType.METHOD})

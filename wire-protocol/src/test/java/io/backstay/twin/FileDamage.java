@@ -4,7 +4,7 @@ import io.backstay.seam.Directory;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Possible damage to a file while nobody had it open. */
+/** Damage that a file can suffer while it is not open. */
 public enum FileDamage {
   MISSING {
     @Override

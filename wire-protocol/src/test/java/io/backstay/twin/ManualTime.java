@@ -10,8 +10,8 @@ import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
 /**
- * A time that passes only when a test advances it. Threads are real virtual threads, so their order
- * is not controlled.
+ * A clock that only the test advances. Threads are real virtual threads, so their order is not
+ * controlled.
  */
 public final class ManualTime implements Time {
   private final Guard lock = new Guard();

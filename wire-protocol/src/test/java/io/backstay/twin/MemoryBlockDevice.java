@@ -54,7 +54,7 @@ final class MemoryBlockDevice implements BlockDevice {
     long end = offset + into.remaining();
     if (end > file.sizeBytes()) {
       throw new IOException(
-          "cannot read %d bytes at %d of %s: it ends at %d, but had %d bytes when it was opened"
+          "cannot read %d bytes at %d of %s: its size is now %d bytes, but was %d when it was opened"
               .formatted(into.remaining(), offset, file.path(), file.sizeBytes(), sizeBytes()));
     }
     file.read(offset, into);
@@ -104,6 +104,6 @@ final class MemoryBlockDevice implements BlockDevice {
   }
 
   private void requireWritable() {
-    if (!writable) throw new IllegalStateException(file.path() + " was opened for reading only");
+    if (!writable) throw new IllegalStateException(file.path() + " was opened read-only");
   }
 }

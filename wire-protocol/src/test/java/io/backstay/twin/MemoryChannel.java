@@ -75,7 +75,7 @@ final class MemoryChannel implements Channel {
     out.finish(reason);
   }
 
-  /** Breaks the connection. Of the frames in transfer, the first ones still arrive. */
+  /** Breaks the connection. The first few frames in flight still arrive. */
   void cut(String reason, int keepOut, int keepIn) {
     wire.forget(this);
     out.cut(reason, keepOut);

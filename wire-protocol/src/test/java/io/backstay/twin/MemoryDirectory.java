@@ -64,7 +64,7 @@ final class MemoryDirectory implements Directory {
           MemoryFile file = file(name);
           if (file.sizeBytes() > READ_BYTES_MAX) {
             throw new IOException(
-                "cannot read %s as a whole: it has %d bytes, the limit is %d"
+                "cannot read %s into memory: its size is %d bytes and the limit is %d"
                     .formatted(pathOf(name), file.sizeBytes(), READ_BYTES_MAX));
           }
           disk.faults().read(pathOf(name), 0, file.sizeBytes());

@@ -19,21 +19,20 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The disks of one simulated machine: a tree of folders, files and block devices, used by processes
+ * The disks of one simulated host: a tree of folders, files and block devices, used by processes
  * that come and go.
  *
  * <pre>
  *   MemoryDisk disk = new MemoryDisk();
- *   Directory state = disk.directory("/state");       // of the process that runs now
+ *   Directory state = disk.directory("/state");       // of the current process
  *   disk.processDeath();                               // state and all that it opened are dead
  *   Directory again = disk.directory("/state");       // the next process finds what was written
  *   disk.powerLoss(random);                            // what was not synced may be gone
  * </pre>
  *
- * <p>If several processes share a machine, each uses its own {@link Mount}, which can die
- * separately.
+ * <p>If several processes share a host, each uses its own {@link Mount}, which can die separately.
  *
- * <p>A write across a boundary of 4 KiB is two operations, so that a process can die in between.
+ * <p>A write across a 4 KiB boundary is two operations, so that a process can die in between.
  * Thread-safe. The hook runs outside of the lock and may kill the process.
  */
 public final class MemoryDisk {
@@ -82,8 +81,8 @@ public final class MemoryDisk {
     }
 
     /**
-     * The directory at an absolute path. It and its parent directories are created if necessary,
-     * and durable.
+     * The directory at an absolute path. It and its parent directories are created durably if
+     * necessary.
      */
     public Directory directory(String path) {
       return locked(
@@ -99,8 +98,8 @@ public final class MemoryDisk {
     }
 
     /**
-     * Kills the process: all present and later operations of its directories, devices and files
-     * throw {@link ProcessDiedError}. Written data stay.
+     * Kills the process: all current and future operations of its directories, devices and files
+     * throw {@link ProcessDiedError}. Written data is kept.
      */
     public void die() {
       locked(() -> dead = true);
@@ -112,34 +111,34 @@ public final class MemoryDisk {
     }
   }
 
-  /** Adds a process that shares this machine with others. */
+  /** Adds a process that shares this host with others. */
   public Mount mount(String process) {
     Mount mount = new Mount(process);
     locked(() -> mounts.add(mount));
     return mount;
   }
 
-  /** For the only process of this machine. */
+  /** For the only process of this host. */
   public Directory directory(String path) {
     return current().directory(path);
   }
 
-  /** For the only process of this machine. */
+  /** For the only process of this host. */
   public Devices devices() {
     return current().devices();
   }
 
-  /** For the only process of this machine. */
+  /** For the only process of this host. */
   public SharedMemories sharedMemories() {
     return current().sharedMemories();
   }
 
-  /** Kills the only process of this machine; {@link #directory} then serves the next one. */
+  /** Kills the only process of this host; {@link #directory} then serves the next one. */
   public void processDeath() {
     current().die();
   }
 
-  /** All processes die. Data that were not durable are lost, kept or damaged at random. */
+  /** All processes die. Data that was not durable is lost, kept or damaged at random. */
   public void powerLoss(RandomGenerator random) {
     locked(() -> {
       only.die();
@@ -151,7 +150,7 @@ public final class MemoryDisk {
     });
   }
 
-  /** All processes die, and all of their data are lost. */
+  /** All processes die, and all of their data is lost. */
   public void loss() {
     locked(() -> {
       only.die();
@@ -163,7 +162,10 @@ public final class MemoryDisk {
     });
   }
 
-  /** A copy of the present disks of this machine, without its memory. It can be put back later. */
+  /**
+   * A copy of this host's current disks, without its memory. The host can be rolled back to it
+   * later.
+   */
   public MemoryDisk copy() {
     MemoryDisk copy = new MemoryDisk(alignmentBytes);
     locked(() -> {
@@ -210,7 +212,7 @@ public final class MemoryDisk {
     locked(() -> reflinks = can);
   }
 
-  /** From now on, frozen files say that only this has changed, like disks of a virtual machine. */
+  /** From now on, frozen files report only these changes, like the disks of a virtual machine. */
   public void reportChanges(FrozenDisk.Changes changes) {
     canFreeze(true);
     bitmap = Optional.of(changes);
@@ -221,29 +223,27 @@ public final class MemoryDisk {
     locked(() -> stamps = can);
   }
 
-  /** Lets the next flush or sync of a file fail that was opened under that path (rule L3). */
+  /** Makes the next flush or sync fail for a file that was opened under this path (rule L3). */
   public void failNextFlush(String path) {
     locked(() -> faults.failNextFlush(path));
   }
 
-  /** Lets reads of the range fail until {@link #healFaults}. */
+  /** Makes reads of the range fail until {@link #healFaults}. */
   public void failReads(String path, long from, long to) {
     locked(() -> faults.failReads(path, from, to));
   }
 
-  /** Lets writes to the range fail until {@link #healFaults}. */
+  /** Makes writes to the range fail until {@link #healFaults}. */
   public void failWrites(String path, long from, long to) {
     locked(() -> faults.failWrites(path, from, to));
   }
 
-  /** Ends all failures of reads, writes and flushes. Flipped bits stay. */
+  /** Clears all read, write and flush failures. Flipped bits remain. */
   public void healFaults() {
     locked(faults::clear);
   }
 
-  /**
-   * Sets whether failures and the limit of space apply. A test turns them off to inspect the disk.
-   */
+  /** Sets whether failures and the space limit apply. A test turns them off to inspect the disk. */
   public void faultsAct(boolean act) {
     locked(() -> faultsAct = act);
   }
@@ -316,7 +316,9 @@ public final class MemoryDisk {
         : Math.max(0, capacityBytes - root.usedBytes());
   }
 
-  /** Files of others also count against {@link #capacity}. */
+  /**
+   * Sets the size of the file system. Other programs' files also count against {@link #capacity}.
+   */
   public void fileSystem(long bytes) {
     locked(() -> fileSystemBytes = bytes);
   }
@@ -360,7 +362,7 @@ public final class MemoryDisk {
     });
   }
 
-  /** The folder at a path. Missing parents are created, and durable. */
+  /** The folder at a path. Missing parents are created durably. */
   private MemoryFolder folders(Path path) {
     MemoryFolder folder = root;
     for (Path name : path) {

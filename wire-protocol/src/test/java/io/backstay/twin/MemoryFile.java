@@ -13,7 +13,7 @@ import java.util.random.RandomGenerator;
 /**
  * The bytes of a file or block device, and their possible states after a loss of power.
  *
- * <p><b>Chunks.</b> Bytes are in chunks of 4 KiB. Chunks of zeroes are missing. The array of a
+ * <p><b>Chunks.</b> Bytes are in chunks of 4 KiB. All-zero chunks are not stored. The array of a
  * chunk never changes: a write replaces it. So copies and older versions share arrays and need no
  * memory.
  *
@@ -22,7 +22,7 @@ import java.util.random.RandomGenerator;
  * these versions: so writes can be lost, torn or reordered. A successful flush deletes the older
  * versions.
  *
- * <p><b>Failed flush.</b> As with a real kernel, later flushes do not repeat the data of a failed
+ * <p><b>Failed flush.</b> As with a real kernel, later flushes do not rewrite the data of a failed
  * one. Its sectors are doomed: they stay uncertain, even after successful flushes, until they are
  * written again (rule L3).
  *
@@ -101,7 +101,7 @@ final class MemoryFile implements MemoryNode {
     return sizeBytes;
   }
 
-  /** Whether a living process has opened the block device for writing. */
+  /** Whether a live process has opened the block device for writing. */
   boolean isClaimed() {
     return writer.isPresent() && writer.get().isOpen();
   }
@@ -163,7 +163,7 @@ final class MemoryFile implements MemoryNode {
     sizeBytes = Math.max(sizeBytes, at);
   }
 
-  /** Extends the file by chunks that are allocated although they are zero. Durable immediately. */
+  /** Extends the file with allocated all-zero chunks. Durable immediately. */
   boolean allocate(long bytes, long freeBytes) {
     long end = (sizeBytes + bytes + CHUNK_BYTES - 1) / CHUNK_BYTES;
     if ((end - chunks.headMap(end).size()) * CHUNK_BYTES > freeBytes) return false;
@@ -177,7 +177,7 @@ final class MemoryFile implements MemoryNode {
     long first = offset / CHUNK_BYTES;
     long last = (end + CHUNK_BYTES - 1) / CHUNK_BYTES;
     TreeSet<Long> touched = new TreeSet<>(chunks.subMap(first, last).keySet());
-    // Sectors that are zero, but whose flush failed, must be written again, too.
+    // Zero sectors whose flush failed must also be rewritten.
     touched.addAll(unflushed.subMap(first, last).keySet());
     for (long index : touched) {
       int start = (int) Math.max(0, offset - index * CHUNK_BYTES);
@@ -223,7 +223,7 @@ final class MemoryFile implements MemoryNode {
     for (History history : unflushed.values()) history.doomedSectors = ALL_SECTORS;
   }
 
-  /** Flips a bit without any trace: not even a loss of power restores the old value. */
+  /** Flips a bit permanently: not even a power loss restores the old value. */
   void rot(long offset, int bit) {
     long index = offset / CHUNK_BYTES;
     int at = (int) (offset % CHUNK_BYTES);

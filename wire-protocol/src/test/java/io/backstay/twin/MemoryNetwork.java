@@ -28,8 +28,8 @@ public final class MemoryNetwork implements Network {
   }
 
   /**
-   * Kills the process: its listeners and connections are closed. The first frames that it has sent
-   * still arrive. All further operations of the process throw {@link ProcessDiedError}.
+   * Kills the process: its listeners and connections are closed. The first few frames in flight
+   * from it still arrive. All further operations of the process throw {@link ProcessDiedError}.
    */
   public void processDeath(RandomGenerator random) {
     dead = true;

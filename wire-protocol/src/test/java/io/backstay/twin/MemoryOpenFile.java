@@ -5,8 +5,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * A file that a process has opened. Before every operation, it calls the hook, and checks for
- * simulated errors and if the process is alive.
+ * A file that a process has opened. Before every operation, it calls the hook, checks for simulated
+ * errors, and checks that the process is alive.
  */
 final class MemoryOpenFile {
   private final MemoryDisk disk;
@@ -57,8 +57,8 @@ final class MemoryOpenFile {
   }
 
   /**
-   * Writes in two operations if a difference would be visible, because a real kernel may be
-   * interrupted, too.
+   * Splits the write into two operations if that makes a visible difference, because a real kernel
+   * can also be interrupted.
    */
   void write(long offset, ByteBuffer from) throws IOException {
     int length = from.remaining();
@@ -118,7 +118,7 @@ final class MemoryOpenFile {
     return operate("next-data " + offset, () -> file.nextData(offset));
   }
 
-  /** Does nothing, because a power loss chooses among all data that were not flushed. */
+  /** Does nothing, because a power loss chooses among all unflushed data. */
   void beginWriting(long offset, long lengthBytes) throws IOException {
     operate("begin-writing " + offset + "+" + lengthBytes, () -> file);
   }

@@ -11,13 +11,13 @@ import java.util.Deque;
 import java.util.Optional;
 
 /**
- * One direction of a connection: a limited queue of encoded frames.
+ * One direction of a connection: a bounded queue of encoded frames.
  *
  * <p>Both ends wait at their own gates and never at a lock. Otherwise, a simulated process that was
- * killed while it waited could block a living one in the queue of the lock.
+ * killed while it waited could block a live one in the lock's queue.
  */
 final class MemoryPipe {
-  /** A sender waits while more than this is in transfer, except for the first frame. */
+  /** A sender waits while more than this is in flight, except for the first frame. */
   static final int BUFFER_BYTES = 4 << 20;
 
   private record Parcel(ByteBuffer bytes, long arrivesAtNanos) {}
@@ -27,10 +27,10 @@ final class MemoryPipe {
 
   private final Time time;
 
-  /** The gate of the sender. It is opened if there is room again, or if the pipe is closed. */
+  /** The sender's gate. It opens when there is space again, or when the pipe is closed. */
   private final Gate room;
 
-  /** The gate of the receiver. It is opened if data have arrived, or if the pipe is closed. */
+  /** The receiver's gate. It opens when data arrives, or when the pipe is closed. */
   private final Gate arrival;
 
   private final Guard lock = new Guard();
@@ -60,7 +60,7 @@ final class MemoryPipe {
   }
 
   /**
-   * Waits for the next bytes. Bytes that have arrived can also be read after the pipe was closed.
+   * Waits for the next bytes. Bytes that have arrived can still be read after the pipe was closed.
    */
   ByteBuffer receive() throws ChannelClosedException, InterruptedException {
     while (true) {
@@ -78,12 +78,12 @@ final class MemoryPipe {
     }
   }
 
-  /** The sender has closed the pipe. Earlier data still arrive. */
+  /** The sender has closed the pipe. Earlier data still arrives. */
   void finish(String reason) {
     close(reason, Integer.MAX_VALUE);
   }
 
-  /** The connection is broken. Only the first {@code keep} parcels in transfer still arrive. */
+  /** The connection is broken. Only the first {@code keep} parcels in flight still arrive. */
   void cut(String reason, int keep) {
     close(reason, keep);
   }

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A shared memory of a {@link MemoryDisk}'s machine. The process may die after each step of a
+ * A shared memory segment on a {@link MemoryDisk}'s host. The process may die after each step of a
  * write.
  */
 final class MemoryShared implements SharedMemory {

@@ -6,7 +6,7 @@ import io.backstay.seam.SharedMemory;
 import java.io.IOException;
 import java.util.Optional;
 
-/** The shared memories of a {@link MemoryDisk}'s machine as one process sees them. */
+/** The shared memory segments on a {@link MemoryDisk}'s host, as one process sees them. */
 final class MemorySharedMemories implements SharedMemories {
   private final MemoryDisk disk;
   private final MemoryDisk.Mount mount;

@@ -17,7 +17,7 @@ class MemorySharedMemoriesTest extends SharedMemoriesContract {
   }
 
   @Test
-  void itOutlivesTheProcessButNotThePower() throws IOException {
+  void sharedMemorySurvivesAProcessCrashButNotAPowerLoss() throws IOException {
     memories().create("tail", 4096).set(8, 7);
     String boot = memories().bootId();
     disk.processDeath();

@@ -24,10 +24,10 @@ import java.util.random.RandomGenerator;
  * MemoryNetwork}.
  *
  * <p>Frames are encoded and decoded as on a real wire, arrive in order, after {@link
- * #delay(Duration)}, or are lost with the connection; as with TCP, single frames are never repeated
- * or lost while a connection lives. A partition immediately breaks the connections between two
- * servers and refuses new ones. The time that a real keep-alive needs to detect this is not
- * simulated.
+ * #delay(Duration)}, or are lost with the connection; as with TCP, individual frames are never
+ * duplicated or lost while the connection is up. A partition immediately breaks the connections
+ * between two servers and refuses new ones. The time that a real keep-alive needs to detect this is
+ * not simulated.
  */
 public final class MemoryWire {
   private static final int FIRST_PORT = 20_000;
@@ -71,7 +71,7 @@ public final class MemoryWire {
     this.hook = hook;
   }
 
-  /** Breaks all connections between two servers. Some frames in transfer still arrive. */
+  /** Breaks all connections between two servers. Some frames in flight still arrive. */
   public void cut(String server, String other, RandomGenerator random) {
     cut(between(Pair.of(server, other)), "connection reset", random);
   }
@@ -87,7 +87,10 @@ public final class MemoryWire {
     locked(() -> partitions.remove(Pair.of(server, other)));
   }
 
-  /** Flips a bit of the next frame between these two, or of its last byte if it is shorter. */
+  /**
+   * Flips a bit at this offset in the next frame between these two servers, or in its last byte if
+   * the frame is shorter.
+   */
   public void damageNextFrame(String from, String to, int offset) {
     locked(() -> damages.add(new Damage(from, to, offset)));
   }
@@ -136,7 +139,7 @@ public final class MemoryWire {
     try (var _ = lock.hold()) {
       String real = address.endsWith(":0") ? freeAddress(address) : address;
       if (listeners.containsKey(real))
-        throw new BindException("cannot listen at " + real + ": Address already in use");
+        throw new BindException("cannot listen on " + real + ": Address already in use");
       MemoryListener listener = new MemoryListener(this, owner, real);
       listeners.put(real, listener);
       return listener;

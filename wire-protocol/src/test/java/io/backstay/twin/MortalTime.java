@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The time of one simulated process. When the process dies, all of its threads end, even if they
+ * The time of one simulated process. When the process dies, all of its threads exit, even if they
  * are waiting. Kill its disk and its network first, so that no thread can write anything more.
  */
 public final class MortalTime extends OtherTime {
@@ -48,7 +48,7 @@ public final class MortalTime extends OtherTime {
     return new MortalGate(time.gate());
   }
 
-  /** A thread that waits here when the process dies does not continue. */
+  /** A thread that is waiting here when the process dies does not continue. */
   private final class MortalGate implements Gate {
     private final Gate gate;
 
@@ -82,7 +82,7 @@ public final class MortalTime extends OtherTime {
       requireLife();
       body.run();
     } catch (ProcessDiedError e) {
-      // This is intended.
+      // Expected: the process has died.
     } finally {
       threads.remove(self);
     }

@@ -16,14 +16,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Which data a power failure may destroy, and which never. */
+/** Which data a power failure may destroy, and which it must not. */
 @Slow
 class PowerLossTest {
   private static final int SEEDS = Boolean.getBoolean("backstay.long") ? 300 : 60;
   private static final int SECTORS = 64;
 
   @Test
-  void flushedBytesStayAndOthersAreOneOfTheirVersionsPerSector() throws IOException {
+  void flushedBytesSurviveAndOtherSectorsHaveOneOfTheirVersions() throws IOException {
     TreeSet<String> fates = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
@@ -45,7 +45,7 @@ class PowerLossTest {
   }
 
   @Test
-  void syncedAppendsStayAndTheUnsyncedTailIsCutOrTorn() throws IOException {
+  void syncedAppendsSurviveAndTheUnsyncedTailIsTruncatedOrTorn() throws IOException {
     TreeSet<String> fates = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
@@ -74,7 +74,7 @@ class PowerLossTest {
   }
 
   @Test
-  void publishLeavesTheOldOrTheNewContentWhole() throws IOException {
+  void publishLeavesTheOldOrTheNewContentIntact() throws IOException {
     TreeSet<String> found = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
@@ -105,7 +105,7 @@ class PowerLossTest {
   }
 
   @Test
-  void syncedNamesStayAndNoFileIsLostOrDoubledByARename() throws IOException {
+  void syncedNamesSurviveAndARenameNeitherLosesNorDuplicatesAFile() throws IOException {
     TreeSet<String> found = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
@@ -132,7 +132,7 @@ class PowerLossTest {
   }
 
   @Test
-  void aFolderWhoseNameWasNotSyncedMayBeGoneWithAllThatWasSyncedInIt() throws IOException {
+  void aFolderWithAnUnsyncedNameMayVanishWithItsSyncedContents() throws IOException {
     TreeMap<Boolean, Integer> found = new TreeMap<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       MemoryDisk disk = new MemoryDisk();
@@ -150,7 +150,7 @@ class PowerLossTest {
   }
 
   @Test
-  void aDeletedFolderMayComeBackInPart() throws IOException {
+  void aDeletedFolderMayPartlyReappear() throws IOException {
     TreeSet<String> found = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       MemoryDisk disk = new MemoryDisk();
@@ -167,7 +167,7 @@ class PowerLossTest {
   }
 
   @Test
-  void whatAFailedFlushCoveredIsNotSavedByTheNextFlush() throws IOException {
+  void dataOfAFailedFlushIsNotSavedByTheNextFlush() throws IOException {
     TreeSet<Integer> untouched = new TreeSet<>();
     for (long seed = 0; seed < SEEDS; seed++) {
       MemoryDisk disk = new MemoryDisk();
@@ -214,7 +214,7 @@ class PowerLossTest {
   }
 
   /**
-   * The possible contents of each sector: the last one is the present content, the first one is
+   * The possible contents of each sector: the last one is the current content, the first one is
    * durable.
    */
   private static final class Sectors {
@@ -244,7 +244,7 @@ class PowerLossTest {
     }
 
     /**
-     * Accepts the present content of the device. Returns the result for each sector that was not
+     * Accepts the current content of the device. Returns the result for each sector that was not
      * flushed.
      */
     TreeSet<String> settle(BlockDevice device, String seed) throws IOException {

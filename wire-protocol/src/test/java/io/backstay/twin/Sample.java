@@ -10,12 +10,12 @@ import java.util.stream.LongStream;
 
 /**
  * Divides the cases or seeds of a {@link Sampled} test between the fixed set and the shares. The
- * result depends on nothing but the arguments and the {@link Selection}.
+ * result depends only on the arguments and the {@link Selection}.
  */
 public final class Sample {
   private Sample() {}
 
-  /** The seed of a test that needs only one. {@code -Dbackstay.seed=N} tries another. */
+  /** The seed of a test that needs only one. {@code -Dbackstay.seed=N} overrides it. */
   public static long seed() {
     return Long.getLong("backstay.seed", 1);
   }
@@ -38,7 +38,7 @@ public final class Sample {
     return switch (selection) {
       case Selection.Named _, Selection.Fixed _ -> fixed;
       case Selection.All _ -> cases;
-      // Lists of different lengths begin at different shares.
+      // Lists of different lengths start at different shares.
       case Selection.Share share ->
           IntStream.range(0, others.size())
               .filter(i -> share.has(cases.size() + i))
@@ -48,8 +48,8 @@ public final class Sample {
   }
 
   /**
-   * The fixed set gets {@code many} seeds from {@code first} on, and each share as many of the
-   * following ones. {@code --long} runs {@code manyIfLong}.
+   * The fixed set gets {@code many} seeds starting at {@code first}, and each share gets the same
+   * number of subsequent seeds. {@code --long} runs {@code manyIfLong}.
    */
   public static LongStream ofSeeds(long first, int many, int manyIfLong) {
     if (Selection.isLong()) return LongStream.range(first, first + manyIfLong);

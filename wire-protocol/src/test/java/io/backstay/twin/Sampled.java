@@ -7,7 +7,7 @@ import java.lang.annotation.Target;
 
 /**
  * A test that takes its cases or seeds from {@link Sample}. It runs in every share, each time with
- * other cases. It also runs in the fixed set, unless it is {@link Extra}.
+ * different cases. It also runs in the fixed set, unless it is {@link Extra}.
  */
 @Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)

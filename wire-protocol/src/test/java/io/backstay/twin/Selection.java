@@ -1,8 +1,8 @@
 package io.backstay.twin;
 
 /**
- * Which tests and samples run, as the system property {@code backstay.tests} says (decision 0028).
- * The fixed set and the shares do not overlap, and together they are {@link All}.
+ * Which tests and samples run, as set by the system property {@code backstay.tests} (decision
+ * 0028). The fixed set and the shares do not overlap, and together they are {@link All}.
  */
 sealed interface Selection {
   /** {@code deployment/test.sh} has the same number. */

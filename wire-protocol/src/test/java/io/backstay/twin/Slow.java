@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 
 /**
  * A test or test class that takes more than a few seconds. It belongs to the fixed set, but {@code
- * ./backstay test --quick} leaves it out.
+ * ./backstay test --quick} omits it.
  */
 @Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)

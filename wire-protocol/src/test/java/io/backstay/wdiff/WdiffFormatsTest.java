@@ -22,14 +22,15 @@ class WdiffFormatsTest {
   private static final DiffRecord DISCARD = DiffRecord.withoutData(0x102030, 5, Kind.DISCARD, 100);
 
   @Test
-  void whatIsNoWdiffIsToldSo() {
+  void aFileThatIsNotAWdiffIsReportedAsSuch() {
     assertThatThrownBy(() -> DiffHeader.read(ByteBuffer.allocate(31)))
         .isInstanceOf(MalformedDiffException.class)
-        .hasMessage("not a wdiff: its header has 32 bytes, found 31");
+        .hasMessage("not a wdiff: the header needs 32 bytes, found 31");
     assertThatThrownBy(() -> DiffHeader.read(ByteBuffer.allocate(64)))
-        .hasMessage("not a wdiff of a known format: version 0, format 0; expected 2, and 0 or 1");
+        .hasMessage("unknown wdiff format: version 0, format 0; expected version 2, format 0 or 1");
     assertThatThrownBy(() -> DiffHeader.read(ByteBuffer.wrap(new byte[40]).put(9, (byte) 7)))
-        .hasMessageStartingWith("not a wdiff: checksum 00000000, the first 32 bytes ask for");
+        .hasMessageStartingWith(
+            "not a wdiff: checksum 00000000, but the first 32 bytes have checksum");
   }
 
   @ParameterizedTest
@@ -37,18 +38,18 @@ class WdiffFormatsTest {
     "4, 128, 'checksum'",
     "6, 2, 'a pack has flags 02'",
     "6, 1, 'the last pack has 2 records and a body of 100 bytes, expected none'",
-    "8, 99, 'a body of 99 bytes, its records add up to 100, at most 33554432 are allowed'",
-    "16, 1056816, 'record 1 is for sector 1056816, the one before it reaches to 1056818'",
-    "24, 0, 'record 0: a NORMAL record of 0 sectors, allowed are 1 to 65536'",
+    "8, 99, 'the body has 99 bytes and its records add up to 100; the two must be equal and at most 33554432'",
+    "16, 1056816, 'record 1 is for sector 1056816, but the previous one extends to 1056818'",
+    "24, 0, 'record 0: a NORMAL record of 0 sectors, expected 1 to 65536'",
     "24, 65537, 'record 0: a NORMAL record of 65537 sectors'",
-    "28, 1, 'record 0: flags 01, allowed are 0, 2 and 4'",
+    "28, 1, 'record 0: flags 01, expected 0, 2 or 4'",
     "28, 6, 'record 0: flags 06'",
     "28, 2, 'record 0: a ALLZERO record with a payload: compression ZSTD, 100 bytes'",
-    "29, 6, 'record 0: compression 6, allowed are 0 to 5'",
-    "29, 0, 'record 0: a payload of 100 bytes with compression NONE for 2 sectors'",
-    "32, 1, 'record 0: a payload at byte 1 of the body, those before it end at 0'",
-    "36, 0, 'record 0: a payload of 0 bytes with compression ZSTD for 2 sectors'",
-    "36, 1024, 'record 0: a payload of 1024 bytes with compression ZSTD for 2 sectors'",
+    "29, 6, 'record 0: compression 6, expected 0 to 5'",
+    "29, 0, 'record 0: a payload of 100 bytes with compression NONE is not valid for 2 sectors'",
+    "32, 1, 'record 0: a payload at byte 1 of the body, but the previous payloads end at 0'",
+    "36, 0, 'record 0: a payload of 0 bytes with compression ZSTD is not valid for 2 sectors'",
+    "36, 1024, 'record 0: a payload of 1024 bytes with compression ZSTD is not valid for 2 sectors'",
     "55, -1, 'record 1: a record of 5 sectors at sector'",
     "56, 0, 'record 1: a DISCARD record of 0 sectors'"
   })
@@ -66,15 +67,15 @@ class WdiffFormatsTest {
   }
 
   @Test
-  void moreRecordsThanFitAreInvalid() {
+  void aPackWithTooManyRecordsIsInvalid() {
     ByteBuffer pack = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
     pack.putShort(4, (short) 128).putInt(0, 0).putInt(0, WalbChecksum.of(pack, 0));
     assertThat(DiffPack.read(pack))
-        .isEqualTo(new Reading.Invalid("128 records in a pack, at most 127 fit"));
+        .isEqualTo(new Reading.Invalid("a pack has 128 records, but the limit is 127"));
   }
 
   @Test
-  void theOffsetOfARecordWithoutPayloadIsNotLookedAt() {
+  void theOffsetOfARecordWithoutPayloadIsIgnored() {
     ByteBuffer pack = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
     new DiffPack(List.of(NORMAL, DISCARD), 100).write(pack);
     pack.flip().putInt(64, 7777);
@@ -84,11 +85,11 @@ class WdiffFormatsTest {
   }
 
   @Test
-  void aPackThatIsNotInOrderCannotBeMade() {
+  void anUnsortedPackCannotBeCreated() {
     DiffRecord overlapping = DiffRecord.withoutData(9, 1, Kind.ALLZERO, 100);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new DiffPack(List.of(NORMAL, overlapping), 100))
-        .withMessage("record 1 is for sector 9, the one before it reaches to 10");
+        .withMessage("record 1 is for sector 9, but the previous one extends to 10");
   }
 
   @Test

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class WdiffSamplesTest {
   @ParameterizedTest
   @MethodSource("io.backstay.wdiff.WdiffSamples#sorted")
-  void headersOfASortedOneAreReadAndHaveTheSameBytesWrittenAgain(String name) throws Exception {
+  void theHeadersOfASortedWdiffRoundTripByteForByte(String name) throws Exception {
     ByteBuffer wdiff = WdiffSamples.read(name);
     ByteBuffer again = ByteBuffer.allocate(wdiff.capacity());
     DiffHeader header = DiffHeader.read(wdiff);
@@ -49,7 +49,7 @@ class WdiffSamplesTest {
 
   @ParameterizedTest
   @MethodSource("io.backstay.wdiff.WdiffSamples#indexed")
-  void theIndexOfAnIndexedOneIsReadAndHasTheSameBytesWrittenAgain(String name) throws Exception {
+  void theIndexOfAnIndexedWdiffRoundTripsByteForByte(String name) throws Exception {
     ByteBuffer wdiff = WdiffSamples.read(name);
     assertThat(DiffHeader.read(wdiff).format()).isEqualTo(Format.INDEXED);
     IndexSuper end = superOf(wdiff);
@@ -65,7 +65,7 @@ class WdiffSamplesTest {
 
   @ParameterizedTest
   @MethodSource("io.backstay.wdiff.WdiffSamples#indexed")
-  void recordsWithPayloadHaveTheSameBytesWrittenAgain(String name) throws Exception {
+  void recordsWithPayloadRoundTripByteForByte(String name) throws Exception {
     ByteBuffer wdiff = WdiffSamples.read(name);
     int at = (int) superOf(wdiff).indexOffset();
     for (IndexRecord record : records(wdiff)) {
@@ -78,7 +78,7 @@ class WdiffSamplesTest {
   }
 
   @Test
-  void aDiscardOf5000SectorsAndAWriteIntoItStandInPiecesInTheIndex() throws Exception {
+  void aDiscardOf5000SectorsAndAWriteIntoItAreSplitInTheIndex() throws Exception {
     List<IndexRecord> records = records(WdiffSamples.read("bigdiscard.indexed.snappy.wdiff"));
     assertThat(records)
         .filteredOn(record -> record.kind() == Kind.NORMAL)
@@ -91,7 +91,7 @@ class WdiffSamplesTest {
   }
 
   @Test
-  void aSampleNamesTheCompressionThatItsNameSays() {
+  void aSampleUsesTheCompressionInItsName() {
     ByteBuffer wdiff = WdiffSamples.read("s4096.sorted.lzma.wdiff").position(DiffHeader.SIZE_BYTES);
     assertThat(DiffPack.read(wdiff)).isInstanceOf(Reading.Pack.class);
     Reading.Pack found = (Reading.Pack) DiffPack.read(wdiff);

@@ -51,7 +51,7 @@ class FrameCodecTest {
   }
 
   @Test
-  void aFrameHasTheBytesThatAreDrawn() {
+  void aFrameMatchesTheDocumentedLayout() {
     ByteBuffer prefix =
         FrameCodec.encodePrefix(
             new Frame(
@@ -71,7 +71,7 @@ class FrameCodecTest {
   }
 
   @Test
-  void aKeepAliveHasTheBytesThatAreDrawnAndNothingElseMayBeWithoutAHead() throws IOException {
+  void aKeepAliveMatchesTheDocumentedLayoutAndIsTheOnlyFrameWithoutAHead() throws IOException {
     byte[] bytes = new byte[FrameCodec.HEADER_BYTES];
     FrameCodec.keepAlive().get(bytes);
     assertThat(HexFormat.of().formatHex(bytes))
@@ -92,7 +92,7 @@ class FrameCodecTest {
   }
 
   @Test
-  void aPayloadComesWithTheSendersChecksumsAndDamageIsSeen() throws IOException {
+  void aPayloadCarriesTheSendersChecksumsAndDamageIsDetected() throws IOException {
     byte[] content = new byte[200_000];
     new Random(1).nextBytes(content);
     Frame sent =

@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** Reads the points of a volume that do not fit into one answer. */
+/** Reads a volume's points when they do not fit into one answer. */
 class ListPointsTest {
   private static final Command.ListPoints ALL = new Command.ListPoints("vol0");
 
@@ -22,7 +22,7 @@ class ListPointsTest {
   }
 
   @Test
-  void theNextPageBeginsBehindTheLastPoint() {
+  void theNextPageStartsAfterTheLastPoint() {
     assertThat(ALL.next(new Reply.Points(points(3, 7), true)))
         .contains(new Command.ListPoints("vol0", 8L, 0));
     assertThat(ALL.next(new Reply.Points(points(3, 7), false))).isEmpty();
@@ -35,10 +35,10 @@ class ListPointsTest {
 
   /** Otherwise the request would be repeated forever. */
   @Test
-  void anAnswerThatDoesNotGoOnIsADefect() {
+  void anAnswerThatDoesNotAdvanceIsADefect() {
     Command.ListPoints rest = new Command.ListPoints("vol0", 8L, 0);
     assertThatThrownBy(() -> rest.next(new Reply.Points(points(3, 7), true)))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessage("points from gid 8 on were asked for, up to 7 they came");
+        .hasMessage("requested points starting at gid 8, but the last point returned is 7");
   }
 }

@@ -12,8 +12,8 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /**
- * Fields with any value and a correct checksum: the log is read or refused, and nothing else
- * happens.
+ * With arbitrary field values and a correct checksum, the log is either read or refused; nothing
+ * else happens.
  */
 class HostileLogTest {
   private static final int ROUNDS = 20_000;
@@ -67,13 +67,13 @@ class HostileLogTest {
       Random random = new Random(seed);
       ByteBuffer head = head(random);
       for (int i = random.nextInt(3); i >= 0; i--) damage(head, 8, 104, random);
-      mend(head, 4, 4096);
+      fixChecksum(head, 4, 4096);
       SuperSectors both = SuperSectors.read(head);
       try {
         assertThat(both.chosen().layout().physicalBlock(Long.MAX_VALUE)).isPositive();
         valid++;
       } catch (MalformedLogException expected) {
-        assertThat(expected).hasMessageStartingWith("no log device: ");
+        assertThat(expected).hasMessageStartingWith("not a log device: ");
       }
     }
     assertThat(valid).isBetween(ROUNDS / 20, ROUNDS - ROUNDS / 20);
@@ -86,9 +86,9 @@ class HostileLogTest {
     return head.flip().limit(8192);
   }
 
-  /** Reading a ring of any claimed size ends, even on a device full of zeroes. */
+  /** Reading a ring of any claimed size terminates, even on a device full of zeroes. */
   @Test
-  void aWalkFromAnyLsidEnds() throws IOException {
+  void aScanFromAnyLsidTerminates() throws IOException {
     for (long from : EXTREMES) {
       if (from < 0) continue;
       for (long ringBlocks : new long[] {1, 7, 1L << 40}) {
@@ -139,7 +139,7 @@ class HostileLogTest {
     }
   }
 
-  private static void mend(ByteBuffer bytes, int checksumAt, int length) {
+  private static void fixChecksum(ByteBuffer bytes, int checksumAt, int length) {
     bytes.putInt(checksumAt, 0).putInt(checksumAt, WalbChecksum.of(bytes, 0, length, 0));
   }
 }

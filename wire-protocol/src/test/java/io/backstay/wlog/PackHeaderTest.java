@@ -16,7 +16,7 @@ class PackHeaderTest {
   private final PackReader reader = new PackReader(512, SALT, Paddings.FILLED);
 
   @Test
-  void whatIsWrittenIsRead() {
+  void writtenDataIsReadBack() {
     for (int blockBytes : new int[] {512, 4096}) {
       PackBuilder pack = new PackBuilder(blockBytes, 1000);
       pack.addDiscard(1, LogRecord.DISCARD_SECTORS_MAX);
@@ -30,7 +30,7 @@ class PackHeaderTest {
   }
 
   @Test
-  void itIsWrittenIntoTheMiddleOfADirtyDirectBuffer() {
+  void aHeaderIsWrittenIntoTheMiddleOfADirtyDirectBuffer() {
     PackHeader header = onePack();
     ByteBuffer buffer = ByteBuffer.allocateDirect(2048);
     while (buffer.hasRemaining()) buffer.put((byte) 0xff);
@@ -44,7 +44,7 @@ class PackHeaderTest {
   }
 
   @Test
-  void aWriteOfPartOfABlockTakesAWholeOne() {
+  void aPartialBlockWriteOccupiesAWholeBlock() {
     PackBuilder pack = new PackBuilder(4096, 0);
     assertThat(pack.addWrite(0, 9, 0)).isEqualTo(1);
     assertThat(pack.addWrite(0, 8, 0)).isEqualTo(3);
@@ -60,7 +60,7 @@ class PackHeaderTest {
   }
 
   @Test
-  void aBlockNeverWrittenIsNoPack() {
+  void anUnwrittenBlockIsNotAPack() {
     assertThat(invalid(reader.read(ByteBuffer.allocate(512), 0))).startsWith("sector type 0");
   }
 
@@ -72,16 +72,17 @@ class PackHeaderTest {
   }
 
   @Test
-  void aPackOfAnEarlierLapOrSessionIsNotThisOne() {
+  void aPackFromAnEarlierLapOrSessionIsRejected() {
     ByteBuffer block = written(onePack());
     assertThat(invalid(reader.read(block, 117)))
-        .isEqualTo("a whole header of lsid 7, expected 117");
+        .isEqualTo("a valid header with lsid 7, expected 117");
     assertThat(invalid(new PackReader(512, SALT + 1, Paddings.FILLED).read(block, 7)))
-        .matches("checksum \\p{XDigit}{8}, the content with salt 12345679 asks for \\p{XDigit}{8}");
+        .matches(
+            "stored checksum \\p{XDigit}{8}, but the checksum computed with salt 12345679 is \\p{XDigit}{8}");
   }
 
   @Test
-  void aWrongBitAnywhereInTheBlockIsNoticed() {
+  void aFlippedBitAnywhereInTheBlockIsDetected() {
     byte[] block = bytesOf(written(onePack()));
     for (int bit = 0; bit < 8 * 512; bit++) {
       byte[] bytes = block.clone();
@@ -93,41 +94,41 @@ class PackHeaderTest {
   @Test
   void fieldsThatDisagreeAreRefusedEvenWithAGoodChecksum() {
     assertRefused(
-        block -> block.putShort(6, (short) 4), "4 blocks and 0 paddings by its own count");
+        block -> block.putShort(6, (short) 4), "the header declares 4 blocks and 0 paddings");
     assertRefused(
-        block -> block.putShort(18, (short) 1), "5 blocks and 1 paddings by its own count");
+        block -> block.putShort(18, (short) 1), "the header declares 5 blocks and 1 paddings");
     assertRefused(block -> block.putShort(16, (short) 16), "16 records, at most 15 fit");
     assertRefused(block -> block.putShort(16, (short) 2), "its records add up to 2 and 0");
     assertRefused(block -> block.putInt(24 + 4, 0), "record 0 has flags 00000000");
     assertRefused(block -> block.putInt(24 + 4, 7), "record 0 has flags 00000007");
     assertRefused(block -> block.putInt(24 + 16, 0), "record 0: a NORMAL record of 0 sectors");
     assertRefused(block -> block.putInt(24 + 16, 65536), "record 0: a NORMAL record of 65536");
-    assertRefused(block -> block.putInt(24 + 16, 3), "record 1 stands at block 3");
+    assertRefused(block -> block.putInt(24 + 16, 3), "record 1 is at block 3");
     assertRefused(block -> block.putLong(24 + 8, -1), "sector 18446744073709551615");
-    assertRefused(block -> block.putLong(24 + 24, 9), "record 0: lsid 9 at block 1 of its pack");
+    assertRefused(block -> block.putLong(24 + 24, 9), "record 0: lsid 9 does not match block 1");
     assertRefused(
         block -> block.putShort(24 + 20, (short) 0).putLong(24 + 24, 7), "at block 0 of its pack");
     assertRefused(block -> block.putShort(16, (short) 0), "no records, but 5 blocks of data");
   }
 
   @Test
-  void aPaddingOfNoLengthPassesOnlyWhereAsked() {
+  void aZeroLengthPaddingIsAcceptedOnlyOnRequest() {
     PackHeader header = new PackHeader(512, 7, List.of(new LogRecord(Kind.PADDING, 0, 0, 0, 1)));
     assertThat(invalid(reader.read(written(header), 7)))
-        .isEqualTo("record 0: a padding of no length");
+        .isEqualTo("record 0: a padding of length 0");
     assertThat(new PackReader(512, SALT, Paddings.MAY_BE_EMPTY).read(written(header), 7))
         .isEqualTo(new PackReading.Pack(header));
   }
 
   @Test
-  void aPackHasOnePaddingAtMost() {
+  void aPackHasAtMostOnePadding() {
     PackBuilder pack = new PackBuilder(512, 7);
     pack.addPadding(1);
     assertThatThrownBy(() -> pack.addPadding(1)).hasMessageContaining("which has one already");
   }
 
   @Test
-  void aFullPackRefusesMore() {
+  void aFullPackRefusesMoreRecords() {
     PackBuilder pack = new PackBuilder(512, 7);
     for (int i = 0; i < 15; i++) pack.addWrite(0, 1, 0);
     assertThatThrownBy(() -> pack.addWrite(0, 1, 0)).hasMessageContaining("does not fit");

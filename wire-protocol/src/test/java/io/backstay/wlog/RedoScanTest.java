@@ -21,7 +21,7 @@ class RedoScanTest {
   private static final int SALT = 0x5eed;
 
   @Test
-  void aLogDeviceOfWalbGivesItsImage() throws IOException {
+  void aWalbLogDeviceYieldsItsImage() throws IOException {
     byte[] device = WlogSamples.read("ldev512.img");
     SuperSector sector = SuperSectors.read(ByteBuffer.wrap(device).position(4096)).chosen();
     assertThat(sector.name()).isEqualTo("smpl");
@@ -52,7 +52,7 @@ class RedoScanTest {
   }
 
   @Test
-  void aWholeLogIsWalkedToItsEndOverLapsAndSessions() throws IOException {
+  void anIntactLogIsScannedToItsEndAcrossLapsAndSessions() throws IOException {
     for (int seed = 0; seed < SEEDS / 3; seed++) {
       Random random = new Random(seed);
       RingWriter log = log(random);
@@ -67,7 +67,7 @@ class RedoScanTest {
   }
 
   @Test
-  void whatATornLogGivesIsAPrefixOfWhatWasWritten() throws IOException {
+  void aTornLogYieldsAPrefixOfWhatWasWritten() throws IOException {
     for (int seed = 0; seed < SEEDS; seed++) {
       Random random = new Random(seed);
       RingWriter log = log(random);
@@ -99,7 +99,7 @@ class RedoScanTest {
     assertThat(kept.nextLsid()).isEqualTo(walk.end.lsid());
     int at = (int) log.layout.physicalBytes(kept.lsid());
     kept.write(ByteBuffer.wrap(log.device).position(at), SALT);
-    // After it, there are data or nothing; as in rule L5, it is overwritten with zeroes.
+    // The next block may or may not contain data; as in rule L5, it is overwritten with zeroes.
     int next = (int) log.layout.physicalBytes(kept.nextLsid());
     Arrays.fill(log.device, next, next + log.layout.blockBytes(), (byte) 0);
     Walk again = walk(log, from);
@@ -122,11 +122,11 @@ class RedoScanTest {
     assertThat(walk.end.lsid()).isEqualTo(pack.withFirst(2).nextLsid());
     assertThat(walk.end.found())
         .startsWith("record 2 of the pack at lsid " + pack.lsid())
-        .contains("does not have checksum");
+        .contains("does not match checksum");
   }
 
   @Test
-  void aWalkStopsAtItsLimitAndHandsOnNoPackThatReachesBehindIt() throws IOException {
+  void aScanStopsAtItsLimitAndDeliversNoPackThatExtendsPastIt() throws IOException {
     Random random = new Random(3);
     RingWriter log = log(random);
     long from = log.lsid();
@@ -140,10 +140,10 @@ class RedoScanTest {
     assertThat(scan.run(from, middle, (_, _, _) -> {}).lsid()).isEqualTo(middle);
     End before = scan.run(from, middle + 1, (_, _, _) -> {});
     assertThat(before.lsid()).isEqualTo(middle);
-    assertThat(before.found()).contains("behind the limit of the walk");
+    assertThat(before.found()).contains("beyond the scan limit");
   }
 
-  /** A ring with remains of an earlier session and earlier laps. */
+  /** A ring with remnants of an earlier session and earlier laps. */
   private static RingWriter log(Random random) {
     int blockBytes = random.nextBoolean() ? 512 : 4096;
     int bytes = blockBytes * (300 + random.nextInt(200)) + random.nextInt(blockBytes);

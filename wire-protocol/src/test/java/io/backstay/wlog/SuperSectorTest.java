@@ -13,7 +13,7 @@ class SuperSectorTest {
   private static final SessionUuid UUID = SessionUuid.parse("000102030405060708090a0b0c0d0e0f");
 
   @Test
-  void itsBytesAreThese() {
+  void theBytesMatchTheExpectedLayout() {
     SuperSector sector = new SuperSector(512, 0, 0x12345678, UUID, "smpl", 110, 70, 90, 128);
     ByteBuffer block = written(sector);
     String expected =
@@ -36,7 +36,7 @@ class SuperSectorTest {
   }
 
   @Test
-  void whatIsWrittenIsRead() throws Exception {
+  void writtenDataIsReadBack() throws Exception {
     LogLayout layout = LogLayout.forDevice(4096, 8 << 20);
     SuperSector sector = SuperSector.format(layout, -5, UUID, "données", 12345, 1 << 20);
     assertThat(SuperSector.read(written(sector))).isEqualTo(sector);
@@ -44,7 +44,7 @@ class SuperSectorTest {
   }
 
   @Test
-  void aWrongBitAnywhereInTheBlockIsNoticed() {
+  void aFlippedBitAnywhereInTheBlockIsDetected() {
     ByteBuffer block = written(new SuperSector(512, 0, 1, UUID, "a", 110, 0, 0, 128));
     for (int bit = 0; bit < 8 * 512; bit++) {
       byte[] bytes = bytesOf(block);
@@ -55,15 +55,16 @@ class SuperSectorTest {
   }
 
   @Test
-  void aChecksumThatDoesNotFitIsShownBesideTheOneThatWould() {
+  void aWrongChecksumIsShownNextToTheExpectedOne() {
     ByteBuffer block = written(new SuperSector(512, 0, 1, UUID, "a", 110, 0, 0, 128));
     block.put(300, (byte) 1);
     assertThatThrownBy(() -> SuperSector.read(block))
-        .hasMessageMatching("checksum \\p{XDigit}{8} does not fit .* asks for \\p{XDigit}{8}");
+        .hasMessageMatching(
+            "super sector checksum mismatch: stored \\p{XDigit}{8}, computed \\p{XDigit}{8}");
   }
 
   @Test
-  void oldestBehindWrittenIsRefusedEvenWithAGoodChecksum() {
+  void anOldestLsidAboveTheWrittenLsidIsRefusedEvenWithAGoodChecksum() {
     ByteBuffer block = written(new SuperSector(512, 0, 1, UUID, "a", 110, 5, 5, 128));
     block.put(88, (byte) 4);
     block.putInt(4, 0);
@@ -73,7 +74,7 @@ class SuperSectorTest {
   }
 
   @Test
-  void theLayoutIsWhereWalbPutsIt() {
+  void theLayoutMatchesWalb() {
     LogLayout small = LogLayout.forDevice(512, 8 << 20);
     LogLayout large = LogLayout.forDevice(4096, 8 << 20);
     assertThat(small.ringOffset()).isEqualTo(10);
@@ -89,14 +90,14 @@ class SuperSectorTest {
   }
 
   @Test
-  void aDeviceWithoutRoomForARingIsRefused() {
+  void aDeviceWithoutSpaceForARingIsRefused() {
     assertThatThrownBy(() -> LogLayout.forDevice(4096, 4 * 4096 - 1))
         .hasMessageContaining("needs more than 12288 bytes, found 16383");
     assertThat(LogLayout.forDevice(4096, 4 * 4096).ringBlocks()).isOne();
   }
 
   @Test
-  void theFirstPlaceCountsWhileItIsValid() throws Exception {
+  void theFirstCopyIsUsedWhileItIsValid() throws Exception {
     for (int blockBytes : new int[] {512, 4096}) {
       ByteBuffer head = head(blockBytes, 10, 20);
       SuperSectors both = SuperSectors.read(head);
@@ -107,7 +108,7 @@ class SuperSectorTest {
   }
 
   @Test
-  void theSecondPlaceCountsWhereTheFirstWasTorn() throws Exception {
+  void theSecondCopyIsUsedIfTheFirstIsTorn() throws Exception {
     // rule L4
     for (int blockBytes : new int[] {512, 4096}) {
       ByteBuffer head = head(blockBytes, 10, 20);
@@ -119,12 +120,11 @@ class SuperSectorTest {
   }
 
   @Test
-  void aDeviceWithoutAnyIsNoLogDevice() {
+  void aDeviceWithoutASuperSectorIsNotALogDevice() {
     SuperSectors none = SuperSectors.read(ByteBuffer.allocate(SuperSectors.HEAD_BYTES));
     assertThatThrownBy(none::chosen)
         .isInstanceOf(MalformedLogException.class)
-        .hasMessageStartingWith(
-            "no log device: at the first place of the super sector sector type 0");
+        .hasMessageStartingWith("not a log device: first super sector position: sector type 0");
   }
 
   private static ByteBuffer head(int blockBytes, long firstLsid, long secondLsid) {

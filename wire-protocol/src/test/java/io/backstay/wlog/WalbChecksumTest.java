@@ -17,7 +17,7 @@ class WalbChecksumTest {
   }
 
   @Test
-  void aLastWordIsCompletedWithZeroes() {
+  void theLastWordIsPaddedWithZeroes() {
     byte[] bytes = {1, 0, 0, 0, 2, 3, 4};
     assertThat(WalbChecksum.of(ByteBuffer.wrap(bytes), 0)).isEqualTo(-(1 + 0x040302));
   }
@@ -45,7 +45,7 @@ class WalbChecksumTest {
   }
 
   @Test
-  void piecesThatAreWholeWordsAddUp() {
+  void sumsOfWholeWordPiecesAddUp() {
     byte[] bytes = new byte[1001];
     new Random(7).nextBytes(bytes);
     ByteBuffer buffer = ByteBuffer.wrap(bytes);
@@ -56,7 +56,7 @@ class WalbChecksumTest {
   }
 
   @Test
-  void aRangeBehindTheLimitIsRefused() {
+  void aRangePastTheLimitIsRefused() {
     ByteBuffer buffer = ByteBuffer.allocate(64).limit(32);
     assertThatThrownBy(() -> WalbChecksum.of(buffer, 16, 24, 0))
         .isInstanceOf(IndexOutOfBoundsException.class);

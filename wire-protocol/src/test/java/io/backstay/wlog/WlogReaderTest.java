@@ -28,7 +28,7 @@ class WlogReaderTest {
   private static final OptionalLong UNKNOWN = OptionalLong.empty();
 
   @Test
-  void wlogsBehindEachOtherAreOneLog() throws IOException {
+  void consecutiveWlogsFormOneLog() throws IOException {
     for (int blockBytes : new int[] {512, 4096}) {
       byte[] both = join(wlog(blockBytes, 10, UNKNOWN, 2), wlog(blockBytes, 18, UNKNOWN, 1));
       List<WlogItem> items = items(reader(both));
@@ -57,7 +57,7 @@ class WlogReaderTest {
   void aGapOrAnotherSessionBetweenWlogsIsRefused() {
     assertRefused(
         join(wlog(512, 10, UNKNOWN, 2), wlog(512, 19, UNKNOWN, 1)),
-        "wlog, byte 8704, lsid 18: the next wlog is of session 0000",
+        "wlog, byte 8704, lsid 18: the next wlog has session 0000",
         "from lsid 19");
     byte[] other = wlog(512, 18, UNKNOWN, 1);
     ByteBuffer head = ByteBuffer.wrap(other);
@@ -67,7 +67,7 @@ class WlogReaderTest {
   }
 
   @Test
-  void aWlogCutAnywhereButBetweenPacksIsRefused() throws IOException {
+  void aWlogTruncatedAnywhereButBetweenPacksIsRefused() throws IOException {
     byte[] wlog = wlog(512, 10, UNKNOWN, 2);
     for (int length = 0; length < wlog.length; length++) {
       byte[] cut = Arrays.copyOf(wlog, length);
@@ -86,15 +86,15 @@ class WlogReaderTest {
     byte[] wlog = wlog(512, 10, OptionalLong.of(18), 2);
     assertRefused(
         Arrays.copyOf(wlog, 4096 + 2048),
-        "wlog, byte 6144, lsid 14: the wlog ends here, its header says it reaches to lsid 18");
+        "wlog, byte 6144, lsid 14: the wlog ends here, but its header says it extends to lsid 18");
     byte[] longer = wlog(512, 10, UNKNOWN, 2);
     new WlogHeader(512, 7, UUID, 10, OptionalLong.of(14)).write(ByteBuffer.wrap(longer));
     assertRefused(
-        longer, "wlog, byte 6144, lsid 14: a pack that reaches to lsid 18", "it ends at 14");
+        longer, "wlog, byte 6144, lsid 14: a pack that extends to lsid 18", "it ends at 14");
   }
 
   @Test
-  void aWrongBitInDataOrHeadersIsNoticed() {
+  void aFlippedBitInDataOrHeadersIsDetected() {
     byte[] wlog = wlog(512, 10, OptionalLong.of(18), 2);
     int endBlock = wlog.length - 512;
     for (int bit = 0; bit < 8 * endBlock; bit += 3) {
@@ -110,14 +110,14 @@ class WlogReaderTest {
   void theMessageNamesByteAndLsid() {
     byte[] wlog = wlog(512, 10, UNKNOWN, 2);
     wlog[4096 + 2048 + 512 + 3]++;
-    assertRefused(wlog, "wlog, byte 6656, lsid 15: 3 sectors for sector 4 have checksum ");
+    assertRefused(wlog, "wlog, byte 6656, lsid 15: 3 sectors at sector 4 have checksum ");
     byte[] header = wlog(512, 10, UNKNOWN, 2);
     header[4096 + 2048 + 100]++;
-    assertRefused(header, "wlog, byte 6144, lsid 14: checksum ");
+    assertRefused(header, "wlog, byte 6144, lsid 14: stored checksum ");
   }
 
   @Test
-  void whoAsksForAllFaultsIsToldOfEachAndGetsTheRest() throws IOException {
+  void aFaultSinkReceivesEachFaultAndReadingContinues() throws IOException {
     byte[] wlog = wlog(512, 10, UNKNOWN, 3);
     wlog[4096 + 512]++;
     wlog[4096 + 2048 + 512]++;
@@ -131,13 +131,13 @@ class WlogReaderTest {
   }
 
   @Test
-  void somethingElseIsNoWlog() {
-    assertRefused(new byte[0], "not a wlog: its header has 4096 bytes, found 0");
+  void anUnrelatedFileIsNotAWlog() {
+    assertRefused(new byte[0], "not a wlog: the header needs 4096 bytes, found 0");
     assertRefused(new byte[5000], "not a wlog: sector type 0, version 0, header of 0 bytes");
   }
 
   @Test
-  void theLongestRecordIsReadFromAStreamThatDrips() throws IOException {
+  void theLongestRecordIsReadFromATricklingStream() throws IOException {
     Random random = new Random(5);
     byte[] content = new byte[LogRecord.SIZE_SECTORS_MAX * 512];
     random.nextBytes(content);
@@ -149,7 +149,7 @@ class WlogReaderTest {
             Channels.newChannel(out), new WlogHeader(4096, 7, UUID, 0, OptionalLong.of(8193)));
     writer.pack(pack.build());
     writer.data(ByteBuffer.wrap(content));
-    assertThatThrownBy(writer::end).hasMessageContaining("512 bytes of its pack are not written");
+    assertThatThrownBy(writer::end).hasMessageContaining("512 bytes of its pack still unwritten");
     writer.data(ByteBuffer.allocate(512));
     writer.end();
     ReadableByteChannel dripping = dripping(out.toByteArray(), random);

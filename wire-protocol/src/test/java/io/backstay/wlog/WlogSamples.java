@@ -46,7 +46,7 @@ final class WlogSamples {
     IGNORED
   }
 
-  /** Applies one record to an image; writes behind its end are cut off. */
+  /** Applies one record to an image; writes past its end are truncated. */
   static void apply(LogRecord record, ByteBuffer blocks, byte[] image, Discards discards) {
     int from = (int) Math.min(record.offsetSectors() * 512, image.length);
     int length = (int) Math.min(record.sizeSectors() * 512, image.length - from);

@@ -25,7 +25,7 @@ class WlogSamplesTest {
     "hand.wlog, 512, 0, 14, 1, 3, 0, 0",
     "bigdiscard.wlog, 512, 0, 4, 1, 1, 2, 0"
   })
-  void itHoldsWhatItsMakerPutIn(
+  void aSampleContainsWhatItsGeneratorWrote(
       String name,
       int blockBytes,
       long begin,
@@ -49,7 +49,7 @@ class WlogSamplesTest {
 
   @ParameterizedTest
   @MethodSource("io.backstay.wlog.WlogSamples#wlogs")
-  void writtenAgainItHasTheSameBytes(String name) throws IOException {
+  void aSampleRoundTripsByteForByte(String name) throws IOException {
     byte[] sample = WlogSamples.read(name);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     WlogWriter writer = null;

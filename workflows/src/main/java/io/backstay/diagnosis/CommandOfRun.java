@@ -21,59 +21,62 @@ import io.backstay.workflow.VerifyRestore;
 import io.backstay.workflow.VerifySource;
 import java.util.Locale;
 
-/** Returns the command that starts the same run. Supports all runs that a diagnosis proposes. */
 final class CommandOfRun {
   private CommandOfRun() {}
 
-  static String of(RunInput run) {
+  static String of(RunInput<?> run) {
     return "backstay "
         + switch (run) {
-          case AddVolume.Input its -> add(its);
-          case SetVolume.Input its ->
+          case AddVolume.Input input -> add(input);
+          case SetVolume.Input input ->
               "volume set "
-                  + its.volume()
-                  + option("--on-log-full", its.onLogFull())
-                  + option("--release-on", its.releaseOn());
-          case Resize.Input its ->
-              "volume resize %s --size %d".formatted(its.volume(), its.sizeBytes());
-          case ChangeStandby.Input its ->
+                  + input.volume()
+                  + option("--on-log-full", input.onLogFull())
+                  + option("--release-on", input.releaseOn());
+          case Resize.Input input ->
+              "volume resize %s --size %d".formatted(input.volume(), input.sizeBytes());
+          case ChangeStandby.Input input ->
               "volume standby %s %s --on %s%s"
                   .formatted(
-                      its.remove() ? "remove" : "add",
-                      its.volume(),
-                      its.storage(),
-                      its.gone() ? " --gone" : "");
-          case SwitchTarget.Input its -> "target set %s %s --yes".formatted(its.volume(), its.to());
-          case Replicate.Input its ->
+                      input.remove() ? "remove" : "add",
+                      input.volume(),
+                      input.storage(),
+                      input.gone() ? " --gone" : "");
+          case SwitchTarget.Input input ->
+              "target set %s %s --yes".formatted(input.volume(), input.to());
+          case Replicate.Input input ->
               "replicate %s --to %s%s"
-                  .formatted(its.volume(), its.to(), option("--archive", its.archive()));
-          case ChangePrimary.Input its ->
+                  .formatted(input.volume(), input.to(), option("--archive", input.archive()));
+          case ChangePrimary.Input input ->
               "primary set %s %s%s"
-                  .formatted(its.volume(), its.to(), its.acceptGap() ? " --accept-gap" : "");
-          case Synchronize.Input its ->
+                  .formatted(input.volume(), input.to(), input.acceptGap() ? " --accept-gap" : "");
+          case Synchronize.Input input ->
               "synchronize %s --archive %s%s"
-                  .formatted(its.volume(), its.archive(), its.stop() ? " --stop" : "");
-          case HashBackup.Input its ->
-              "backup hash " + its.volume() + option("--archive", its.archive());
-          case FullBackup.Input its ->
-              "backup full " + its.volume() + option("--archive", its.archive());
-          case Heal.Input its -> "heal " + its.volume() + option("--archive", its.archive());
-          case RestoreSource.Input its ->
-              "restore %s --in-place%s".formatted(its.volume(), option("--archive", its.archive()));
-          case Restore.Input its ->
+                  .formatted(input.volume(), input.archive(), input.stop() ? " --stop" : "");
+          case HashBackup.Input input ->
+              "backup hash " + input.volume() + option("--archive", input.archive());
+          case FullBackup.Input input ->
+              "backup full " + input.volume() + option("--archive", input.archive());
+          case Heal.Input input -> "heal " + input.volume() + option("--archive", input.archive());
+          case RestoreSource.Input input ->
+              "restore %s --in-place%s"
+                  .formatted(input.volume(), option("--archive", input.archive()));
+          case Restore.Input input ->
               "restore %s%s%s"
                   .formatted(
-                      its.volume(), option("--to", its.to()), option("--archive", its.archive()));
-          case SetRetention.Input its ->
+                      input.volume(),
+                      option("--to", input.to()),
+                      option("--archive", input.archive()));
+          case SetRetention.Input input ->
               "retain set %s%s %s"
                   .formatted(
-                      its.volume(),
-                      option("--archive", its.archive()),
-                      CopyRetention.options(its.policy()));
-          case Snapshot.Input its -> "snapshot take " + its.volume();
-          case RestoreDrill.Input its -> "drill restore --volume " + its.volume();
-          case VerifyRestore.Input its -> "verify " + its.volume();
-          case VerifySource.Input its -> "verify %s --source".formatted(its.volume());
+                      input.volume(),
+                      option("--archive", input.archive()),
+                      CopyRetention.options(input.policy()));
+          case Snapshot.Input input -> "snapshot take " + input.volume();
+          case RestoreDrill.Input input -> "drill restore --volume " + input.volume();
+          case VerifyRestore.Input input -> "verify " + input.volume();
+          case VerifySource.Input input -> "verify %s --source".formatted(input.volume());
           default -> throw new IllegalArgumentException(run.workflowType() + " repairs nothing");
         };
   }
@@ -90,16 +93,12 @@ final class CommandOfRun {
             String.join(",", run.archives()));
   }
 
-  /**
-   * @param value null if the option is not given
-   */
   private static String option(String name, Object value) {
     if (value == null) return "";
     String word = value instanceof Enum<?> ? value.toString().toLowerCase(Locale.ROOT) : "" + value;
     return " %s %s".formatted(name, quoted(word));
   }
 
-  /** Quotes a value so that a shell reads it as one word. */
   static String quoted(String path) {
     return path.matches("[\\w/.:=+,@-]+") ? path : "'" + path.replace("'", "'\\''") + "'";
   }

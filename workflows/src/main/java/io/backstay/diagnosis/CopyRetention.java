@@ -13,13 +13,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How long an archive keeps the points of a volume, and which schedule removes the others (rule
+ * How long an archive keeps the points of a volume, and which schedule removes expired points (rule
  * G4).
  *
- * @param policy as options of {@code retain set}; empty if all points are kept
- * @param shared whether the policy is one of {@code policy add}
+ * @param policy the policy, written as {@code retain set} options; empty if all points are kept
+ * @param shared whether the policy was created with {@code policy add}
  * @param schedule empty if no schedule applies the policy
- * @param formerUntil until then, a replaced policy still keeps its points (rule U13)
+ * @param formerUntil until this time, the previous policy still protects its points (rule U13)
  */
 public record CopyRetention(
     Optional<String> policy,
@@ -59,10 +59,10 @@ public record CopyRetention(
     return String.join(" ", options);
   }
 
-  /** Such as "keeps points by --keep-daily 14 --time-zone UTC (schedule retain-a0)". */
+  /** Text like "keeps points by --keep-daily 14 --time-zone UTC (schedule retain-a0)". */
   public String words() {
     if (policy.isEmpty()) return "keeps all points";
-    return "keeps points by %s%s (%s%s)"
+    return "keeps points according to %s%s (%s%s)"
         .formatted(
             shared ? "the shared policy " : "",
             policy.get(),

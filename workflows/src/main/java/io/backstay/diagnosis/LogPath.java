@@ -24,14 +24,14 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Finds problems on the way of the log from the storage through the proxies to the archives: data
- * that are late, and logs and disks that will be full soon (rule P16).
+ * Finds problems along the log's path from the storage server through the proxies to the archives:
+ * late data, and logs and disks that will soon be full (rule P16).
  */
 final class LogPath {
-  /** Data that have waited for less time are still on their way. */
+  /** Data that has waited for less than this is considered in transit. */
   private static final Duration LATE = Duration.ofMinutes(1);
 
-  /** The warning comes this long before something is full. */
+  /** How far in advance to warn that a log or disk will be full. */
   private static final Duration FULL_SOON = Duration.ofDays(1);
 
   private final Evidence evidence;
@@ -43,7 +43,7 @@ final class LogPath {
     this.evidence = evidence;
     this.record = evidence.record();
     this.log = evidence.at(record.storage()).flatMap(Reply.VolumeFacts::log);
-    // A former proxy that is no longer in the record may still have diffs.
+    // A proxy that was removed from the record may still have diffs.
     for (String server : evidence.heard().keySet())
       evidence
           .at(server)
@@ -55,7 +55,7 @@ final class LogPath {
     return record.shipping().map(Shipping::proxies).orElse(List.of());
   }
 
-  /** Data that are late although all servers answer. */
+  /** Reports data that is late even though all servers are reachable. */
   List<Problem> delays() {
     List<Problem> delays = new ArrayList<>();
     if (record.shipping().isPresent() && proxies().isEmpty()) delays.add(withoutProxy());
@@ -92,24 +92,24 @@ final class LogPath {
     if (shipping.failingSince().isPresent())
       return Optional.of(
           late(
-              "no proxy has accepted its log since %s%s; not sent yet: %s"
+              "no proxy has accepted its log since %s%s; unsent: %s"
                   .formatted(time(shipping.failingSince().get()), why(shipping.trouble()), unsent),
               again));
     Optional<Instant> oldest = shipping.oldestUnsent().filter(_ -> shipping.unsentBytes() > 0);
     if (oldest.filter(this::isLateWrite).isPresent())
       return Optional.of(
           late(
-              "its log is sent late: %s are waiting, the oldest write is %s old"
+              "log shipping is lagging: %s is waiting, and the oldest write is %s old"
                   .formatted(unsent, age(oldest.get())),
               again));
-    // Without a cut, the storage does not know the age of these writes. The archive does.
+    // Without a cut, only the archive can tell how old these writes are.
     Optional<Instant> archived = evidence.at(record.primary()).flatMap(Lateness::upToDateAt);
     if (shipping.unsentBytes() > 0
         && oldest.isEmpty()
         && archived.filter(this::isLateWrite).isPresent())
       return Optional.of(
           late(
-              "its log is not cut: %s are waiting, and the newest restorable state is %s old"
+              "no new cuts are being made in its log: %s is waiting, and the newest restorable state is %s old"
                   .formatted(unsent, age(archived.get())),
               again));
     Optional<String> first = proxies().stream().findFirst();
@@ -120,7 +120,7 @@ final class LogPath {
     return isDetour
         ? Optional.of(
             late(
-                "its log goes to %s instead of %s%s"
+                "its log is being sent to %s instead of %s%s"
                     .formatted(
                         shipping.proxy().get(), first.orElse("none"), why(shipping.trouble())),
                 again))
@@ -134,24 +134,24 @@ final class LogPath {
             new Problem(
                 Kind.DIFFS_NOT_ACCEPTED,
                 Subject.volumeAt(record.volume(), delivery.archive()),
-                "sending from %s to %s has failed since %s%s"
+                "sending from %s to %s has been failing since %s%s"
                     .formatted(proxy, delivery.archive(), time(since), why(delivery.trouble())),
                 Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))))
         .or(() -> delivery.oldest().filter(this::isLate).map(at -> behind(proxy, delivery, at)));
   }
 
-  /** No transfer has failed: the archive hangs, or takes diffs more slowly than they arrive. */
+  /** No transfer has failed, so the archive is either hung or too slow to keep up. */
   private Problem behind(String proxy, Reply.Delivery delivery, Instant oldest) {
     return new Problem(
         Kind.LOG_LATE,
         Subject.volumeAt(record.volume(), delivery.archive()),
-        "its changes reach %s late: %s are waiting at %s, the oldest for %s"
+        "delivery to %s is lagging: %s is waiting on %s, and the oldest change is %s old"
             .formatted(delivery.archive(), Plan.bytes(delivery.bytes()), proxy, age(oldest)),
         new Remedy(
             Way.SEND_AGAIN,
             List.of(new Step.Kick(record.volume())),
             "",
-            "if the backlog does not shrink, check the disk and the log of %s, the network, and the rate limits of %s"
+            "if the backlog does not shrink, check the disk and server log on %s, the network, and the rate limits for %s"
                 .formatted(delivery.archive(), record.volume())));
   }
 
@@ -159,20 +159,19 @@ final class LogPath {
     return new Problem(
         Kind.DIFFS_NOT_ACCEPTED,
         Subject.volumeAt(record.volume(), proxy),
-        "diffs that an archive refused for good, kept at %s: %d; the log of %s has the reason"
+        "%s is holding diffs that an archive permanently rejected (count: %d); see the server log on %s for the reason"
             .formatted(proxy, diffs, proxy),
         new Remedy(
             Way.FULL_BACKUP,
             List.of(
                 new Step.Run(new FullBackup.Input(record.volume(), null, null)),
                 new Step.ByHand(
-                    "delete the files proxy/volumes/%s/spool/aside-* of %s"
+                    "delete the files proxy/volumes/%s/spool/aside-* on %s"
                         .formatted(record.volume(), proxy))),
             "",
             ""));
   }
 
-  /** Logs and disks that will be full within a day. */
   List<Problem> filling() {
     List<Problem> filling = new ArrayList<>();
     log.flatMap(this::filling).ifPresent(filling::add);
@@ -180,45 +179,55 @@ final class LogPath {
     return filling;
   }
 
-  /** A log that is released as fast as it grows is never more than half full. */
-  private Optional<Problem> filling(Reply.LogFacts its) {
+  /** Warns only if the log is stuck or over half full; a log that keeps up stays below half. */
+  private Optional<Problem> filling(Reply.LogFacts facts) {
     boolean isStuck =
-        its.shipping().flatMap(Reply.ShippingFacts::failingSince).filter(this::isLate).isPresent();
-    boolean isOverHalf = its.usedBytes() > its.capacityBytes() / 2;
+        facts
+            .shipping()
+            .flatMap(Reply.ShippingFacts::failingSince)
+            .filter(this::isLate)
+            .isPresent();
+    boolean isOverHalf = facts.usedBytes() > facts.capacityBytes() / 2;
     if (!isStuck && !isOverHalf) return Optional.empty();
     boolean isWaiting = record.log().filter(one -> one.onFull() == OnLogFull.BLOCK).isPresent();
-    return its.secondsToFull()
+    return facts
+        .secondsToFull()
         .filter(seconds -> seconds < FULL_SOON.toSeconds())
         .map(seconds ->
             new Problem(
                 Kind.LOG_FILLING,
                 Subject.volume(record.volume()),
-                "its log will be full in %s, because %s: %s of %s used. Then %s"
+                "its log will be full in %s because %s (%s of %s used). Once it is full, %s"
                     .formatted(
                         DurationText.text(seconds),
-                        isStuck ? "no proxy accepts it" : slow(its),
-                        Plan.bytes(its.usedBytes()),
-                        Plan.bytes(its.capacityBytes()),
-                        isWaiting ? "clients have to wait" : "new writes are no longer backed up"),
+                        isStuck ? "no proxy is accepting it" : slow(facts),
+                        Plan.bytes(facts.usedBytes()),
+                        Plan.bytes(facts.capacityBytes()),
+                        isWaiting
+                            ? "client writes will block"
+                            : "new writes will no longer be backed up"),
                 isStuck
                     ? Remedy.harmless(Way.SEND_AGAIN, retry(proxies()))
-                    : relief(its, isWaiting)));
+                    : relief(facts, isWaiting)));
   }
 
-  /** The proxies have this log, but it is kept until the archives have it, too. */
-  private boolean isKeptForArchives(Reply.LogFacts its) {
+  /** Whether the log is retained until it reaches the archives, not just the proxies. */
+  private boolean isKeptForArchives(Reply.LogFacts facts) {
     return record.shipping().filter(one -> one.releaseOn() == ReleaseOn.ARCHIVE).isPresent()
-        && its.shipping().filter(one -> one.unsentBytes() < one.unarchivedBytes() / 2).isPresent();
+        && facts
+            .shipping()
+            .filter(one -> one.unsentBytes() < one.unarchivedBytes() / 2)
+            .isPresent();
   }
 
-  private String slow(Reply.LogFacts its) {
-    return isKeptForArchives(its)
-        ? "not all archives have it yet"
-        : "it grows faster than it is sent";
+  private String slow(Reply.LogFacts facts) {
+    return isKeptForArchives(facts)
+        ? "it has not reached all archives yet"
+        : "it is growing faster than it can be sent";
   }
 
-  private Remedy relief(Reply.LogFacts its, boolean isWaiting) {
-    if (isKeptForArchives(its)) return settings(ReleaseOn.PROXY, null);
+  private Remedy relief(Reply.LogFacts facts, boolean isWaiting) {
+    if (isKeptForArchives(facts)) return settings(ReleaseOn.PROXY, null);
     return isWaiting
         ? Remedy.harmless(Way.SEND_AGAIN, new Step.Kick(record.volume()))
         : settings(null, OnLogFull.BLOCK);
@@ -232,7 +241,7 @@ final class LogPath {
                 record.volume(), null, releaseOn, null, null, null, null, onLogFull, null)));
   }
 
-  /** A proxy whose diffs an archive does not accept. */
+  /** Checks for a proxy that is filling up because an archive does not accept its diffs. */
   private Optional<Problem> filling(String proxy, Reply.SpoolFacts spool) {
     List<String> behind =
         spool.deliveries().stream()
@@ -247,12 +256,12 @@ final class LogPath {
             new Problem(
                 Kind.PROXY_FILLING,
                 Subject.server(proxy),
-                "%s will be full in %s, because its diffs wait for %s. Then the log stays at the storage"
+                "%s will be full in %s because its diffs are waiting to be delivered to %s. Once it is full, the log will accumulate on the storage server"
                     .formatted(proxy, DurationText.text(seconds), String.join(" and ", behind)),
                 Remedy.harmless(Way.SEND_AGAIN, retry(behind))));
   }
 
-  /** Servers that are away have to be started first. */
+  /** Unreachable servers must be started first. */
   private Step retry(List<String> receivers) {
     return receivers.stream().anyMatch(evidence::answers)
         ? new Step.Kick(record.volume())
@@ -263,7 +272,7 @@ final class LogPath {
     return since.plus(LATE).isBefore(evidence.now());
   }
 
-  /** A write first waits for the next cut. */
+  /** Allows one extra cut interval, because a write is not sent before the next cut. */
   private boolean isLateWrite(Instant written) {
     return isLate(written.plus(record.log().map(LogPlan::cutInterval).orElse(Duration.ZERO)));
   }

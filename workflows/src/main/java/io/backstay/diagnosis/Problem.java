@@ -13,10 +13,10 @@ import java.util.stream.Stream;
 /**
  * A problem and its remedy.
  *
- * @param since last answer of the server, if it does not answer now
- * @param evidence sentences for people; no program reads them
- * @param better remedies that would be better, but do not work now
- * @param otherwise remedies for the volumes if the server never returns
+ * @param since when the server last responded, if it is now unreachable
+ * @param evidence human-readable sentences; no program parses them
+ * @param better preferable remedies that are not currently possible
+ * @param otherwise remedies for the volumes if the server is permanently lost
  */
 public record Problem(
     Kind kind,
@@ -33,11 +33,11 @@ public record Problem(
     GROUP_DAMAGED(true),
     CATALOG_AWAY(true),
     CATALOG_LOST(true),
-    /** Its files are older than the copies that other servers have (rule J5). */
+    /** The catalog's files are older than the copies on other servers (rule J5). */
     CATALOG_OLD(true),
-    /** Its data are of another history of the group, such as a rehearsal (rule J3). */
+    /** The server's data has diverged from the group, for example in a rehearsal (rule J3). */
     OTHER_HISTORY(true),
-    /** Two machines have the identity of one server, and the older one was stopped (rule N6). */
+    /** Two hosts have the same server identity, and the older instance was stopped (rule N6). */
     SERVER_COPIED(true),
     /** A process has crashed several times, and may do so again (rule G6). */
     SERVER_CRASHING(true),
@@ -45,21 +45,21 @@ public record Problem(
     TEMPORAL_AWAY(true),
     SUPERVISOR_AWAY(false),
     STORAGE_AWAY(true),
-    /** The data of a volume, or all files of a storage. */
+    /** A volume's data is lost, or a storage server has lost all its files. */
     STORAGE_LOST(true),
-    /** The data of a storage are older than the backups (rule P3). */
+    /** A storage server's data is older than the backups (rule P3). */
     STORAGE_OLD(true),
-    /** Metadata or log of a volume are missing or damaged. */
+    /** A volume's metadata or log is missing or damaged. */
     STORAGE_DAMAGED(true),
-    /** A restore in place was not completed. */
+    /** An in-place restore was not completed. */
     STORAGE_HALF_WAY(true),
-    /** Servers have a volume that the catalog does not know. */
+    /** A volume exists on servers but is missing from the catalog. */
     VOLUME_UNKNOWN(true),
     /** Clients cannot use the volume. */
     STORAGE_NOT_SERVING(true),
-    /** A file of a served volume was deleted, and is lost when the storage closes it. */
+    /** A served volume's file was deleted, and will be lost when the storage server closes it. */
     FILE_DELETED(true),
-    /** The device of a plain volume has another size than the volume. */
+    /** The device of a plain volume differs in size from the volume. */
     SIZE_CHANGED(false),
     /** New writes are not backed up. */
     LOG_OVERFLOW(false),
@@ -76,26 +76,28 @@ public record Problem(
     ARCHIVE_AWAY(true),
     ARCHIVE_LOST(true),
     ARCHIVE_OLD(false),
-    /** After a start, the points of a volume with a long history are not known yet (rule G3). */
+    /** The archive has just started and has yet to index a volume with a long history (rule G3). */
     ARCHIVE_INDEXING(false),
     ARCHIVE_DAMAGED(false),
     /** There is no complete backup yet. */
     HALF_WAY(false),
     EXPORT_FAILS(false),
-    /** As by a program that encrypts a disk for a ransom (rule U14). */
+    /** Most of the volume was rewritten, as ransomware would do (rule U14). */
     VOLUME_REWRITTEN(true),
     SCHEDULE_LATE(false),
     /** The schedule does nothing for some of its volumes. */
     SCHEDULE_IDLE(false),
     /** A copy has a retention policy, but no schedule applies it (rule G4). */
     RETENTION_UNSCHEDULED(false),
-    /** A run does not continue by itself. */
+    /** A run will not continue without intervention. */
     RUN_STUCK(false),
     /** Somebody paused a run in Temporal. */
     RUN_PAUSED(false),
-    /** A server retries an operation, which cannot succeed until a person removes the cause. */
+    /** A server keeps retrying an operation that will fail until an operator removes the cause. */
     RUN_BLOCKED(true),
-    /** Since a takeover, backups read a restored copy, although the volume's own host is back. */
+    /**
+     * Since a takeover, backups use a restored copy as the source, but the original host is back.
+     */
     SOURCE_MOVED(true),
     /** All copies are in one place. */
     COPIES_TOGETHER(false),
@@ -103,7 +105,7 @@ public record Problem(
     DISK_FULL(true),
     DISK_FILLING(false),
     CERTIFICATE_EXPIRED(false),
-    /** Somebody used the invitation of a host with another key (rule N3). */
+    /** A host's invitation was used with a different key (rule N3). */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);
 
@@ -113,12 +115,12 @@ public record Problem(
       this.critical = critical;
     }
 
-    /** "archive-away". */
+    /** The name in output, such as "archive-away". */
     public String word() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** Whether a monitoring system should wake somebody. */
+    /** Whether a monitoring system should page an operator. */
     public boolean isCritical() {
       return critical;
     }
@@ -208,15 +210,15 @@ public record Problem(
     otherwise = List.copyOf(otherwise);
   }
 
-  /** A problem with only evidence and a remedy. */
+  /** Creates a problem that has only evidence and a remedy. */
   public Problem(Kind kind, Subject on, String evidence, Remedy remedy) {
     this(kind, on, Optional.empty(), List.of(evidence), remedy, List.of(), List.of());
   }
 
   /**
-   * The same problem for somebody on another host than the one with the catalog (rule N7).
+   * This problem as shown on any host other than the catalog's (rule N7).
    *
-   * @param host with the catalog
+   * @param host the catalog's host
    */
   public Problem givenAt(String host) {
     return new Problem(
@@ -238,21 +240,19 @@ public record Problem(
         .collect(Collectors.joining("/"));
   }
 
-  /** Whether the problem matters to somebody who is only interested in this volume. */
+  /** Whether the problem is relevant to this volume. */
   public boolean concerns(String volume) {
     return on.volume().isEmpty() || on.volume().get().equals(volume);
   }
 
-  /** Whether a recovery of the volume solves it. Other problems concern settings. */
+  /** Whether a recovery of the volume solves this problem; false for problems with settings. */
   public boolean isOfCopy() {
     return on.copy().isPresent()
         || kind == Kind.ARCHIVE_DAMAGED
         || kind == Kind.STORAGE_NOT_SERVING;
   }
 
-  /**
-   * Whether the cause is a server that does not answer, which is reported as a separate problem.
-   */
+  /** Whether the cause is an unreachable server, which is reported as a separate problem. */
   public boolean isOfServer() {
     return switch (kind) {
       case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY, SERVER_CRASHING, DISK_FULL ->
@@ -262,8 +262,8 @@ public record Problem(
   }
 
   /**
-   * Whether other repairs have to wait for this one. All runs need the catalog, and 'up' waits for
-   * each server of its host. A server of another host blocks nothing.
+   * Whether this problem must be fixed before any other. All runs need the catalog, and 'up' waits
+   * for every server on the local host. A server on another host blocks nothing.
    */
   public boolean blocksOtherRepairs() {
     return on.volume().isEmpty()
@@ -271,14 +271,14 @@ public record Problem(
             || remedy.steps().stream().anyMatch(Step.Up.class::isInstance));
   }
 
-  /** The name of the volume, else of the server or the schedule, else "group". */
+  /** The name of the volume, server or schedule, in that order of preference; otherwise "group". */
   public String about() {
     return on.volume().or(on::server).or(on::schedule).orElse("group");
   }
 
   /**
-   * Evidence and command on one line. If the command may lose data, the line refers to {@code
-   * doctor} instead, which explains that.
+   * The evidence and the command on one line. If the command may lose data, the line instead points
+   * to {@code doctor}, which explains the risk.
    */
   public String line() {
     String found = String.join("; ", evidence);

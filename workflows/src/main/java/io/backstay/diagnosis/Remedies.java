@@ -26,17 +26,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * Converts a {@link io.backstay.recovery.Way} for a copy of a volume to concrete steps (rule P6).
- */
-final class Remedies {
-  private final Evidence evidence;
-  private final Site site;
-
-  Remedies(Evidence evidence, Site site) {
-    this.evidence = evidence;
-    this.site = site;
-  }
+/** Converts the {@link io.backstay.recovery.Way} of repairing a copy into steps (rule P6). */
+record Remedies(Evidence evidence, Site site) {
 
   Remedy of(Copy finding, Choice choice) {
     Copy from = choice.from();
@@ -48,7 +39,8 @@ final class Remedies {
               way,
               List.of(new Step.Kick(volume())),
               finding.kind() == Kind.SPOOL && !evidence.isArchived()
-                  ? "moments that no archive has yet; the present data and all points stay"
+                  ? "points in time that have not reached any archive; the current data and"
+                      + " all existing restore points are kept"
                   : "",
               "");
       case ADOPT ->
@@ -58,7 +50,7 @@ final class Remedies {
               way,
               List.of(new Step.Run(new SwitchTarget.Input(volume(), from.server(), true))),
               "writes that your RAID did not send to " + from.server(),
-              "make sure that your RAID wrote to %s until now".formatted(from.server()));
+              "make sure that your RAID has kept %s up to date".formatted(from.server()));
       case REPLICATE -> new Remedy(way, replicate(finding, from), "", "");
       case FINISH ->
           finding.kind() == Kind.ARCHIVE
@@ -71,16 +63,17 @@ final class Remedies {
                   new Step.Run(
                       new HashBackup.Input(
                           volume(), null, record().unlessPrimary(evidence.comparedWith(finding))))),
-              "the moments between the last point and this backup; all existing points stay",
+              "the points in time between the last restore point and this backup; all"
+                  + " existing restore points are kept",
               "");
       case FULL_BACKUP -> fullBackup(way, evidence.comparedWith(finding));
       case ACCEPT_LOSS ->
           new Remedy(
               way,
               List.of(new Step.AcceptLoss(volume())),
-              evidence.putBack().isPresent()
-                  ? "writes after that copy of the storage was made"
-                  : "the newest writes, from the last seconds before the failure",
+              evidence.rolledBack().isPresent()
+                  ? "writes made after that copy of the storage server was taken"
+                  : "writes from the last few seconds before the failure",
               "");
       case RESTORE -> restore(way, from);
       case NOTHING_LEFT ->
@@ -89,7 +82,8 @@ final class Remedies {
               List.of(),
               "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
               "");
-      case REPLACE, BY_HAND -> throw new IllegalArgumentException(way + " is not for a copy");
+      case REPLACE, BY_HAND ->
+          throw new IllegalArgumentException(way + " does not apply to a copy");
     };
   }
 
@@ -101,7 +95,7 @@ final class Remedies {
     return record().volume();
   }
 
-  /** Adds the storage as a standby again, if its server is available. */
+  /** Re-adds the storage server as a standby, if it is available. */
   private Remedy standby(Way way, Copy finding) {
     var forget = new ChangeStandby.Input(volume(), finding.server(), null, true, true);
     var add = new ChangeStandby.Input(volume(), finding.server(), null, null, null);
@@ -109,7 +103,7 @@ final class Remedies {
     return new Remedy(
         way,
         List.of(new Step.Run(add)),
-        "the second copy at %s: it starts empty, so let your RAID resynchronise it"
+        "the second copy on %s: it starts out empty, so let your RAID resynchronise it"
             .formatted(finding.server()),
         "");
   }
@@ -130,8 +124,8 @@ final class Remedies {
   }
 
   /**
-   * An archive that has lost everything must be told about the volume before it can be filled. This
-   * is only possible if it answers.
+   * To refill an archive that has lost everything, the volume must first be re-added, so the
+   * archive must be reachable.
    */
   private List<Step> fill(String archive) {
     if (!evidence.answers(archive)) return List.of();
@@ -150,27 +144,28 @@ final class Remedies {
         "");
   }
 
-  /** What an unreachable archive has is unknown, so it must not be reported as having nothing. */
+  /** An unreachable archive must not be reported as empty, because its contents are unknown. */
   private String elsewhere(String lost, String role) {
     List<String> unknown =
         record().copiesBut(lost).stream().filter(archive -> !evidence.answers(archive)).toList();
     return unknown.isEmpty()
         ? "which no other %s has".formatted(role)
-        : "unless they are at %s, which cannot be reached now"
+        : "unless they are on %s, which is currently unreachable"
             .formatted(String.join(" or ", unknown));
   }
 
-  /** With the same options, it is the same volume and keeps its existing data. */
+  /** Re-adding the volume with the same options preserves its identity and data. */
   private Step addAgain() {
     ProtectionRecord record = record();
     Optional<Reply.OwnPlace> own = evidence.own();
     boolean isLogged = record.kind() == VolumeKind.LOGGED;
-    boolean isOwn = isLogged && own.filter(its -> its.data().equals(record.device())).isPresent();
+    boolean isOwn =
+        isLogged && own.filter(place -> place.data().equals(record.device())).isPresent();
     Optional<String> log =
         record
             .log()
             .map(LogPlan::path)
-            .filter(path -> own.filter(its -> its.log().equals(path)).isEmpty());
+            .filter(path -> own.filter(place -> place.log().equals(path)).isEmpty());
     return new Step.Run(
         new AddVolume.Input(
             record.volume(),
@@ -202,12 +197,11 @@ final class Remedies {
     return new Step.Run(new RestoreSource.Input(volume(), null, null, null, null, archive, null));
   }
 
-  /** Restores in place, if a storage can do that. */
   private Remedy restore(Way way, Copy from) {
     boolean isThere = evidence.answers(record().storage());
     if (isThere && record().source().machine().isPresent())
       return Remedy.byHand(
-          "attach the disk to its virtual machine again, or restore the machine: backstay vm restore --help. If the disk was removed on purpose, and you no longer need its restore points: backstay volume clear "
+          "reattach the disk to its virtual machine, or restore the VM: backstay vm restore --help. If the disk was removed on purpose and you no longer need its restore points: backstay volume clear "
               + volume());
     Step restore =
         isThere
@@ -224,12 +218,12 @@ final class Remedies {
                     null,
                     record().unlessPrimary(from.server()),
                     null));
-    if (evidence.putBack().isPresent())
+    if (evidence.rolledBack().isPresent())
       return new Remedy(
           way,
           List.of(restore),
-          "writes since the storage was replaced by an older copy",
-          "if you want to keep what the volume has now, do this instead: " + keepData());
+          "writes made since the storage server was rolled back",
+          "to keep the volume's current data, run this instead: " + keepData());
     Optional<String> since =
         evidence
             .at(from.server())
@@ -241,12 +235,12 @@ final class Remedies {
         way,
         List.of(restore),
         since
-            .map(lost -> mayHaveLog ? lost + ", unless it is still in the volume's log" : lost)
-            .orElse("data that no archive has"),
+            .map(lost -> mayHaveLog ? lost + ", unless they are still in the volume's log" : lost)
+            .orElse("data that is not in any archive"),
         isLogGone()
-            ? "%s still has the data, perhaps newer than the archive. To keep them, do this instead: %s"
+            ? "%s still has the data, which may be newer than the archive's copy. To keep that data, run this instead: %s"
                 .formatted(record().storage(), keepData())
-            : "if the device still exists, attach it again instead: then nothing is lost");
+            : "if the device still exists, reattach it instead and nothing will be lost");
   }
 
   private boolean isLogGone() {

@@ -8,12 +8,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The solution of a problem.
+ * The solution to a problem.
  *
  * @param steps in order; empty if nothing helps
- * @param loses data that are gone afterwards, for people; empty if there are none
- * @param advice what a person should consider first, such as a way that loses less; empty if there
- *     is nothing
+ * @param loses describes the data that will be lost; empty if none
+ * @param advice what the operator should consider first, such as an alternative that loses less;
+ *     empty if none
  */
 public record Remedy(Way way, List<Step> steps, String loses, String advice) {
   public Remedy {
@@ -25,7 +25,7 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
     return new Remedy(way, List.of(steps), "", "");
   }
 
-  /** A remedy that only a person can carry out. */
+  /** A remedy that must be performed manually. */
   public static Remedy byHand(String task, Step... then) {
     return new Remedy(
         Way.BY_HAND,
@@ -34,12 +34,12 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
         "");
   }
 
-  /** The same remedy with a warning that it destroys this data. */
+  /** This remedy, with a warning that it destroys the given data. */
   public Remedy losing(String data) {
     return new Remedy(way, steps, data, advice);
   }
 
-  /** The same remedy for somebody on a host where only servers can be started and stopped. */
+  /** This remedy as shown on another host, where users can only start and stop servers. */
   Remedy givenAt(String host) {
     return new Remedy(
         way,
@@ -63,13 +63,13 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
         advice);
   }
 
-  /** Whether a person must accept a loss. */
+  /** Whether an operator must accept a loss. */
   public boolean needsApproval() {
-    // The files of a server without data of its own can always be replaced.
+    // A server that holds no data of its own can be replaced without approval.
     return way.needsApproval() && (way != Way.REPLACE || !loses.isEmpty());
   }
 
-  /** A step that only a person can do, and that comes first. */
+  /** The manual step that must be done first, if any. */
   public Optional<String> task() {
     return steps.stream()
         .filter(Step.ByHand.class::isInstance)
@@ -77,13 +77,13 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
         .findFirst();
   }
 
-  /** The text that a person types: commands joined by "&&"; empty if no command helps. */
+  /** The command line to type: commands joined by "&&"; empty if no command helps. */
   public String command() {
     return command(Optional.empty());
   }
 
   /**
-   * @param directory of the group, if commands must name it with --dir
+   * @param directory the group's directory, if commands must specify it with --dir
    */
   public String command(Optional<Path> directory) {
     String backstay = directory.map("backstay --dir %s "::formatted).orElse("backstay ");

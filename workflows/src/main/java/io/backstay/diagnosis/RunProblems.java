@@ -16,11 +16,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 
-/** Finds problems of runs at Temporal and of schedules (rules F3, S4). */
+/** Finds problems with Temporal runs and with schedules (rules F3, S4). */
 public final class RunProblems {
   private RunProblems() {}
 
-  /** The problems that the workers report. All of them see the same runs. */
+  /** The problems reported by the workers. All workers see the same runs. */
   public static List<Problem> of(SortedMap<String, Reply.WorkerFacts> workers) {
     List<Problem> problems = new ArrayList<>();
     workers.forEach((worker, facts) ->
@@ -31,9 +31,9 @@ public final class RunProblems {
                     new Problem(
                         Kind.WORKER_AWAY,
                         Subject.server(worker),
-                        "%s does not work for Temporal: %s".formatted(worker, trouble),
+                        "%s is not processing Temporal tasks: %s".formatted(worker, trouble),
                         Remedy.byHand(
-                            "remove the cause; %s then continues by itself".formatted(worker))))));
+                            "fix the cause; %s then resumes automatically".formatted(worker))))));
     workers.entrySet().stream()
         .filter(one -> !one.getValue().stuck().isEmpty())
         .findFirst()
@@ -54,12 +54,13 @@ public final class RunProblems {
     return run.cause() == StuckRun.Cause.PAUSED;
   }
 
-  /** The run can be terminated, because the next run of the volume continues its work (rule K2). */
+  /** Terminating the run is safe: the volume's next run continues the work (rule K2). */
   private static Optional<Problem> ofRuns(Kind kind, String worker, List<StuckRun> runs) {
     if (runs.isEmpty()) return Optional.empty();
     Remedy remedy =
         kind == Kind.RUN_PAUSED
-            ? Remedy.byHand("resume it in Temporal, or cancel it with 'backstay run cancel ID'")
+            ? Remedy.byHand(
+                "resume the run in Temporal, or cancel it with 'backstay run cancel ID'")
             : Remedy.harmless(
                 Way.RESTART,
                 runs.stream().map(run -> new Step.EndRun(run.workflowId())).toArray(Step[]::new));
@@ -69,14 +70,14 @@ public final class RunProblems {
             Subject.server(worker),
             runs.stream().map(StuckRun::since).min(Instant::compareTo),
             runs.stream()
-                .map(run -> "run %s does not continue: %s".formatted(run.workflowId(), run.found()))
+                .map(run -> "run %s is stuck: %s".formatted(run.workflowId(), run.found()))
                 .toList(),
             remedy,
             List.of(),
             List.of()));
   }
 
-  /** Another schedule replicates to that archive. Its first run may still be to come. */
+  /** Whether a replication schedule, which may not have run yet, will create the missing copy. */
   private static boolean isFilledSoon(IdleSchedule idle, Collection<ScheduleRecord> schedules) {
     return idle.reason() == IdleSchedule.Reason.NO_COPY
         && schedules.stream()

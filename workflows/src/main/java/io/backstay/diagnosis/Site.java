@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * Facts about the machines of a group that do not come from its servers.
+ * Facts about a host that the group's servers do not report.
  *
- * @param restores directory for restores without a grant
- * @param starting steps that start a server again, by its name
+ * @param restores directory to which a restore may write without a grant
+ * @param starting returns the steps that restart the named server
  */
 public record Site(String restores, Function<String, List<Step>> starting) {
-  /** For a worker, which cannot see the processes of servers. */
+  /** Used by workers, which cannot see server processes. */
   public static final Site UNKNOWN = new Site("/var/tmp", _ -> List.of(new Step.Up(List.of())));
 
   List<Step> start(String server) {

@@ -3,33 +3,30 @@ package io.backstay.diagnosis;
 import io.backstay.workflow.RunInput;
 import java.util.List;
 
-/**
- * A step that solves a problem, or a part of it. A recovery carries it out, or a person types its
- * command.
- */
+/** A step toward solving a problem. A recovery executes it, or an operator types its command. */
 public sealed interface Step {
   /** Starts a workflow. */
-  record Run(RunInput input) implements Step {}
+  record Run(RunInput<?> input) implements Step {}
 
-  /** Makes the servers of a volume retry failed transfers now. */
+  /** Makes a volume's servers retry failed transfers immediately. */
   record Kick(String volume) implements Step {}
 
-  /** Adds a volume to the catalog that only other servers know. */
+  /** Registers a volume that exists on servers but is missing from the catalog. */
   record Adopt(String volume) implements Step {}
 
-  /** Serves the volume without its newest writes. */
+  /** Accepts the loss of the newest writes, so that the volume can be served. */
   record AcceptLoss(String volume) implements Step {}
 
-  /** Stops serving the volume, which writes all of its data to their file. */
+  /** Stops serving the volume, which flushes all its data to the data file. */
   record StopVolume(String volume) implements Step {}
 
   /** Serves the volume again. */
   record StartVolume(String volume) implements Step {}
 
   /**
-   * Starts the servers of the group that do not run.
+   * Starts any of the group's servers that are not running.
    *
-   * @param replaced servers that begin without their former files
+   * @param replaced servers to start without their previous files
    */
   record Up(List<String> replaced) implements Step {
     public Up {
@@ -38,27 +35,24 @@ public sealed interface Step {
   }
 
   /**
-   * Sends a signal to a process that hangs.
+   * Sends a signal to a hung process.
    *
    * @param signal "CONT" or "KILL"
    */
   record Signal(String signal, long pid) implements Step {}
 
-  /** Ends a run that cannot be cancelled. The next one continues its work (rule K2). */
+  /** Terminates a run that cannot be cancelled. The next run resumes its work (rule K2). */
   record EndRun(String workflowId) implements Step {}
 
-  /** Lets a server from another history follow the catalog again (rule J4). */
+  /** Lets a server that has diverged from the group sync with the catalog again (rule J4). */
   record Rejoin(String server) implements Step {}
 
   /** Ends simulated failures. */
   record EndTest() implements Step {}
 
-  /**
-   * A step that is only possible on another host. Backstay executes nothing there, so a person has
-   * to type it (rule N7).
-   */
+  /** A step on another host. An operator must run it; Backstay runs nothing remotely (rule N7). */
   record OnHost(String host, Step step) implements Step {
-    /** The shell on the other host reads the command a second time. */
+    /** The shell on the other host parses the command a second time. */
     private String overSsh() {
       String line = step.command();
       return line.contains("'")
@@ -67,10 +61,10 @@ public sealed interface Step {
     }
   }
 
-  /** A step that only a person can do. */
+  /** A step that must be performed manually. */
   record ByHand(String task) implements Step {}
 
-  /** The command as a person types it; empty for {@link ByHand}. */
+  /** The command line to type; empty for {@link ByHand}. */
   default String command() {
     return switch (this) {
       case Run run -> CommandOfRun.of(run.input());
@@ -82,7 +76,7 @@ public sealed interface Step {
       case Up up ->
           "backstay up"
               + (up.replaced().isEmpty() ? "" : " --replace " + String.join(",", up.replaced()));
-      case Signal its -> "kill -%s %d".formatted(its.signal(), its.pid());
+      case Signal signal -> "kill -%s %d".formatted(signal.signal(), signal.pid());
       case EndRun run ->
           "backstay temporal workflow terminate --workflow-id "
               + CommandOfRun.quoted(run.workflowId());

@@ -11,12 +11,12 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * A volume that servers have and the catalog does not know: the catalog has been replaced by an
- * older copy, or the volume was cleared while a server was away.
+ * A volume that exists on servers but is unknown to the catalog: the catalog has been replaced by
+ * an older copy, or the volume was cleared while a server was unreachable.
  *
- * @param servers storages and archives that have it
- * @param isServed whether a storage has it. Clearing removes a volume from its storage last, so
- *     such a volume was not cleared
+ * @param servers storage servers and archives that have the volume
+ * @param isServed whether a storage server has the volume. If so, the volume was not cleared,
+ *     because the storage server is cleared last
  */
 public record UnknownVolume(String name, List<String> servers, boolean isServed) {
   public UnknownVolume {
@@ -25,16 +25,16 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
 
   /**
    * @param known names of all volumes in the catalog
-   * @param answers by server
+   * @param answers the replies, by server name
    */
   public static List<UnknownVolume> of(Set<String> known, Map<String, Reply.Volumes> answers) {
     Map<String, UnknownVolume> unknown = new TreeMap<>();
     for (Map.Entry<String, Reply.Volumes> answer : new TreeMap<>(answers).entrySet())
       for (Reply.VolumeFacts facts : answer.getValue().volumes()) {
-        // Data at a proxy are useless without an image.
+        // Ignore proxies: their data is useless without an image.
         boolean isThere = facts.recordVersion() > 0 && facts.spool().isEmpty();
-        // Copies that were put aside are known, and stay as they are (rule J4).
-        if (!isThere || known.contains(facts.volume()) || Names.isPutAside(facts.volume()))
+        // Quarantined copies are known and are left unchanged (rule J4).
+        if (!isThere || known.contains(facts.volume()) || Names.isSetAside(facts.volume()))
           continue;
         UnknownVolume found = new UnknownVolume(facts.volume(), List.of(), false);
         unknown.put(
@@ -58,7 +58,7 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
         Problem.Subject.volume(name),
         Optional.empty(),
         List.of(
-            "%s at %s is not in the catalog"
+            "%s on %s is not in the catalog"
                 .formatted(isServed ? "the volume" : "a backup", String.join(", ", servers))),
         new Remedy(
             Way.ADOPT,
@@ -66,7 +66,8 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
             "",
             isServed
                 ? ""
-                : "no storage has the volume. If somebody cleared it, adopt it and clear it again"),
+                : "no storage server has the volume. If it was cleared on purpose, adopt it"
+                    + " and clear it again"),
         List.of(),
         List.of());
   }

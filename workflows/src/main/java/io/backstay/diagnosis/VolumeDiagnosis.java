@@ -61,17 +61,17 @@ public final class VolumeDiagnosis {
     return result.conditions();
   }
 
-  /** The reason why a copy is not fine, for people. */
+  /** A human-readable reason why a copy is unhealthy. */
   public String reason(Copy copy) {
     return result.reasons().get(copy);
   }
 
-  /** Archives without changes that may still be on their way, or may be lost. */
+  /** Archives that lack changes, which may be either in transit or lost. */
   public Set<String> lacking() {
     return result.lacking();
   }
 
-  /** Whether a proxy is successfully sending changes to that archive. */
+  /** Whether a proxy is successfully sending changes to the given archive. */
   public boolean isReceiving(String archive) {
     return evidence.heard().keySet().stream()
         .flatMap(server -> evidence.at(server).flatMap(Reply.VolumeFacts::spool).stream())
@@ -80,14 +80,14 @@ public final class VolumeDiagnosis {
             one.archive().equals(archive) && one.diffs() > 0 && one.failingSince().isEmpty());
   }
 
-  /** Converts a way for a copy to a remedy. */
+  /** Converts the repair method chosen for a copy to a remedy. */
   public Remedy remedy(Copy copy, Choice choice) {
     return remedies.of(copy, choice);
   }
 
   /**
-   * All problems of the volume, in the order in which to solve them. A delay is not listed if a
-   * problem of a copy or a server explains it.
+   * All problems of the volume, in repair order. Omits delays that are caused by a problem with a
+   * copy or a server.
    */
   public List<Problem> problems(Lateness lateness, Placement placement) {
     List<Problem> problems = new ArrayList<>(copies());
@@ -112,36 +112,30 @@ public final class VolumeDiagnosis {
     return List.copyOf(problems);
   }
 
-  /**
-   * What an unreachable archive has is unknown, and an unreachable storage is a finding of its own.
-   */
+  /** Lateness is unknown if the archive is down. A storage server outage is reported separately. */
   private boolean isKnownAndUnexplained(Lateness.Late late) {
     return evidence.answers(late.archive()) && evidence.answers(record.storage());
   }
 
-  /** Whether the steps for another problem solve this one, too. */
   private static boolean isTreatedBy(List<Problem> others, Problem problem) {
     List<Step> steps = problem.remedy().steps();
     return !steps.isEmpty()
         && others.stream().anyMatch(other -> other.remedy().steps().equals(steps));
   }
 
-  /**
-   * Problems of copies, in the order in which to solve them. Two copies that need the same steps
-   * are one problem.
-   */
+  /** Problems with copies, in repair order. Copies that need the same steps share one problem. */
   public List<Problem> copies() {
     Conditions conditions = result.conditions();
     List<Problem> problems = new ArrayList<>();
     for (Copy copy : conditions.findings(record.primary())) {
-      boolean isAway = conditions.of(copy) == Condition.AWAY;
-      // A server that answers says itself why its copy cannot be used yet.
-      if (isAway && evidence.answers(copy.server())) continue;
+      boolean isUnreachable = conditions.of(copy) == Condition.AWAY;
+      // If the server is reachable, its own report explains why the copy is not usable yet.
+      if (isUnreachable && evidence.answers(copy.server())) continue;
       Problem problem = problem(conditions, copy);
       List<Step> steps = problem.remedy().steps();
-      // If no archive has a backup, only the first one needs one: the others get theirs from it.
+      // If no archive has a backup, back up to the first archive; the others replicate from it.
       boolean isTreated =
-          !isAway
+          !isUnreachable
               && problems.stream()
                   .anyMatch(other ->
                       !steps.isEmpty() && other.remedy().steps().equals(steps)
@@ -169,9 +163,10 @@ public final class VolumeDiagnosis {
   }
 
   /**
-   * The remedy for this volume if none of these servers returns; empty if it does not need them.
+   * The remedy for this volume if these servers are permanently lost; empty if the volume does not
+   * depend on them.
    *
-   * @param gone all servers that do not answer
+   * @param gone all unreachable servers
    */
   public Optional<Problem.IfGone> ifGone(Set<String> gone, String server) {
     Conditions left = result.conditions().withRecord();
@@ -186,9 +181,7 @@ public final class VolumeDiagnosis {
     return Optional.empty();
   }
 
-  /**
-   * Other troubles that servers report for the volume, in addition to the conditions of its copies.
-   */
+  /** Problems that servers report for the volume, other than the conditions of its copies. */
   public List<Problem> said() {
     List<Problem> problems = new ArrayList<>();
     for (String server : evidence.heard().keySet())
@@ -210,14 +203,14 @@ public final class VolumeDiagnosis {
               Kind.STORAGE_NOT_SERVING,
               server,
               trouble,
-              Remedy.byHand("remove the cause; %s then serves the volume again".formatted(server)));
+              Remedy.byHand("fix the cause; %s then serves the volume again".formatted(server)));
       case OPENING ->
           told(
               Kind.STORAGE_NOT_SERVING,
               server,
               trouble,
               Remedy.byHand(
-                  "wait until %s has replayed the log. If that takes more than a few minutes, check that the disks of the volume's data and log respond"
+                  "wait until %s has replayed the log. If that takes more than a few minutes, check that the volume's data and log disks are responding"
                       .formatted(server)));
       case FILE_DELETED ->
           told(
@@ -262,21 +255,20 @@ public final class VolumeDiagnosis {
               Kind.ARCHIVE_INDEXING,
               server,
               trouble,
-              Remedy.byHand(
-                  "wait; backups and restores of the volume then continue by themselves"));
+              Remedy.byHand("wait; the volume's backups and restores will resume automatically"));
       case UNREADABLE ->
           told(
               Kind.ARCHIVE_DAMAGED,
               server,
               trouble,
-              Remedy.byHand("check the disk of %s; Backstay tries again".formatted(server)));
+              Remedy.byHand("check the disk on %s; Backstay will retry".formatted(server)));
       case REWRITTEN ->
           told(
               Kind.VOLUME_REWRITTEN,
               server,
               trouble,
               Remedy.byHand(
-                  "look at the data of %1$s. If somebody has encrypted them, restore a point from before. No point is removed until you set the retention policy again: backstay retain set %1$s --help"
+                  "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retain set %1$s --help"
                       .formatted(record.volume())));
       case EXPORT_FAILS ->
           told(Kind.EXPORT_FAILS, server, trouble, Remedy.byHand("close the export"));
@@ -303,7 +295,7 @@ public final class VolumeDiagnosis {
     return record.kind() == VolumeKind.LOGGED && record.archives().contains(archive);
   }
 
-  /** Repairs an archive from another one with later points, otherwise from the source. */
+  /** Repairs an archive from another archive that has newer points, or else from the source. */
   private Remedy refilled(String archive) {
     String volume = record.volume();
     return record.copiesBut(archive).stream()
@@ -321,7 +313,7 @@ public final class VolumeDiagnosis {
                 new Step.Run(new HashBackup.Input(volume, null, record().unlessPrimary(archive)))));
   }
 
-  /** The damaged data of that archive that new points need, in words. */
+  /** Describes any damage at the given archive that affects new points. */
   public Optional<String> damage(String archive) {
     return evidence
         .at(archive)
@@ -339,11 +331,11 @@ public final class VolumeDiagnosis {
         ? Remedy.harmless(
             Way.HASH_BACKUP, new Step.Run(new Resize.Input(record.volume(), size.get())))
         : Remedy.byHand(
-            "restore the source to its full size; if it is shorter on purpose, add it under another name: the points of %s stay"
+            "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
                 .formatted(record.volume()));
   }
 
-  private RunInput renewal(Lateness.Late late) {
+  private RunInput<?> renewal(Lateness.Late late) {
     String volume = record.volume();
     String archive = record().unlessPrimary(late.archive());
     return switch (late.run()) {
@@ -358,32 +350,32 @@ public final class VolumeDiagnosis {
   }
 
   /**
-   * Only a person adds the schedule, because it removes points. While a rewrite pauses retention,
-   * the command is not offered: it would end the pause (rule U14).
+   * Only an operator may add the schedule, because it deletes points. While retention is paused
+   * after a volume rewrite, the command is not offered, because it would end the pause (rule U14).
    */
   private Optional<Problem> unscheduled(String archive, List<ScheduleRecord> schedules) {
     return evidence
         .at(archive)
         .filter(facts -> facts.trouble(ReportedProblem.Kind.REWRITTEN).isEmpty())
         .map(Reply.VolumeFacts::retention)
-        .filter(its -> its.policy().isPresent())
-        .filter(its -> new RetentionSchedules(schedules).of(record, archive, its).isEmpty())
-        .map(its ->
+        .filter(retention -> retention.policy().isPresent())
+        .filter(
+            retention -> new RetentionSchedules(schedules).of(record, archive, retention).isEmpty())
+        .map(retention ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
                 Subject.volumeAt(record.volume(), archive),
                 "%s has a retention policy, but no schedule applies it, so old points are never removed"
                     .formatted(archive),
                 Remedy.byHand(
-                    "check that you still want this policy: with --dry-run, the command lists what it would remove",
+                    "check that you still want this policy; add --dry-run to the command to"
+                        + " see what it would remove",
                     new Step.Run(
-                        new SetRetention.Input(record.volume(), archive, its.policy().get())))));
+                        new SetRetention.Input(
+                            record.volume(), archive, retention.policy().get())))));
   }
 
-  /**
-   * A copy that a shared policy misses, because its archive joined the group after the policy was
-   * added.
-   */
+  /** Reports a copy that no shared policy covers because its archive joined the group later. */
   private Optional<Problem> uncovered(String archive, List<ScheduleRecord> schedules) {
     Optional<RetentionPolicy> shared = SharedRetentions.policy(schedules, record, record.primary());
     if (shared.isEmpty() || SharedRetentions.grant(schedules, record, archive).isPresent())
@@ -395,13 +387,14 @@ public final class VolumeDiagnosis {
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
                 Subject.volumeAt(record.volume(), archive),
-                "the policy of %s does not cover its copy at %s, so old points are never removed there"
+                "the retention policy for %s does not cover the copy on %s, so old points are never removed from that copy"
                     .formatted(record.volume(), archive),
                 Remedy.byHand(
-                        "remove the policy and add it again, or give this copy its own",
+                        "remove the policy and add it again, or set a separate policy for"
+                            + " this copy",
                         new Step.Run(
                             new SetRetention.Input(record.volume(), archive, shared.get())))
-                    .losing("the points at %s that the policy does not keep".formatted(archive))));
+                    .losing("the points on %s that the policy does not keep".formatted(archive))));
   }
 
   private Problem together(Placement.Together found) {

@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Collects the facts for {@link AddVolumePlan}. */
 final class AddVolumePlanner {
   private final ServerCalls calls;
   private final ServersAsked asked;
@@ -31,9 +30,9 @@ final class AddVolumePlanner {
   AddVolumePlan plan(Plan.Head head, AddVolume.Input input, String run) throws RefusedException {
     AddVolumePlan.Wanted wanted = input.wanted();
     CatalogView view = calls.catalog();
-    Set<String> away =
+    Set<String> unreachable =
         AddVolumePlan.choosesArchives(view, wanted) ? asked.away(view, input.volume()) : Set.of();
-    AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted, away);
+    AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted, unreachable);
     AddVolumePlan.Found found = found(wanted, parties.storage().name());
     Optional<ProtectionRecord> existing = Optional.ofNullable(view.volumes().get(input.volume()));
     Map<String, Optional<Reply.VolumeFacts>> answers =
@@ -45,10 +44,9 @@ final class AddVolumePlanner {
       answers.forEach((server, facts) -> {
         if (facts.isPresent()) knowing.add(server);
       });
-      // A run that was reset after it was over gets its former result again (rule K3).
+      // If a finished run is reset, it receives its previous result again (rule K3).
       knowing.removeIf(server -> tookFor(run, server, input.volume()));
-      // An archive that is away gets the volume later: the diagnosis finds out that it lacks the
-      // volume.
+      // An unreachable archive gets the volume later, once the diagnosis finds the copy missing.
       for (ServerRecord archive : parties.archives())
         if (!answers.containsKey(archive.name())) knowing.add(archive.name());
     }
@@ -70,10 +68,7 @@ final class AddVolumePlanner {
     return asked.device(storage, path, Optional.empty());
   }
 
-  /**
-   * Whether the server added the volume for this very run. Then it answers a repeated start in the
-   * same way.
-   */
+  /** Whether this run already added the volume to the server; a retry must get the same result. */
   private boolean tookFor(String run, String server, String volume) {
     String operation = run + "/" + AddVolume.Input.step(server);
     return calls.asked(server, new Command.Watch(operation, volume))

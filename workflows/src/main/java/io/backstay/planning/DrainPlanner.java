@@ -22,10 +22,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/**
- * Collects the facts for {@link DrainTargets} and {@link DrainPlan}. The facts of servers that are
- * down are missing.
- */
+/** Collects facts for {@link DrainTargets} and {@link DrainPlan} from the servers that are up. */
 final class DrainPlanner {
   private final ServerCalls calls;
   private final ServersAsked asked;
@@ -47,10 +44,10 @@ final class DrainPlanner {
             .toList();
     asked
         .volumes(servers)
-        .forEach((server, its) -> {
+        .forEach((server, answer) -> {
           answering.add(server);
           if (view.server(server).orElseThrow().role() == Role.STORAGE)
-            stale.addAll(stale(view, its));
+            stale.addAll(stale(view, answer));
         });
     Optional<String> to = Optional.ofNullable(input.to());
     List<ForEachPlan.Each> runs = new ArrayList<>();
@@ -67,9 +64,9 @@ final class DrainPlanner {
     return new ForEachPlan(head, input.volume(), DrainVolume.class.getSimpleName(), runs, null);
   }
 
-  /** Volumes whose storage has an older record than the catalog. */
-  private static List<String> stale(CatalogView view, Reply.Volumes its) {
-    return its.volumes().stream()
+  /** Volumes for which the storage server's record is older than the catalog's. */
+  private static List<String> stale(CatalogView view, Reply.Volumes volumes) {
+    return volumes.volumes().stream()
         .filter(one -> {
           ProtectionRecord record = view.volumes().get(one.volume());
           return record != null && one.recordVersion() < record.version();

@@ -11,7 +11,7 @@ import io.backstay.model.RestoreInPlace;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.planning.PointLookup.Away;
+import io.backstay.planning.PointLookup.IfUnreachable;
 import io.backstay.policy.AddVolumePlan;
 import io.backstay.policy.ArchiveChoice;
 import io.backstay.policy.ArchivePlan;
@@ -87,7 +87,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Implements {@link PlanActivities}: collects the facts and calls the decisions in {@code
+ * Implements {@link PlanActivities}: collects the facts and delegates the decisions to {@code
  * io.backstay.policy}.
  */
 public final class Planner implements PlanActivities {
@@ -152,9 +152,9 @@ public final class Planner implements PlanActivities {
           input.run().equals(HashBackup.class.getSimpleName()) ? withoutPoint(view) : Set.of();
       for (String volume : selected(view, input)) {
         Map<String, Object> fields = input.fields(volume);
-        // There is no point to compare with yet, for example after a volume was added.
+        // A volume with no point to compare with, such as a new one, needs a full backup.
         String other = unsaved.contains(volume) ? FullBackup.class.getSimpleName() : null;
-        RunInput each = read(other == null ? type : RunType.named(other).orElseThrow(), fields);
+        RunInput<?> each = read(other == null ? type : RunType.named(other).orElseThrow(), fields);
         String machine =
             BACKUPS.contains(input.run())
                 ? view.volumes().get(volume).source().machine().orElse(null)
@@ -201,7 +201,6 @@ public final class Planner implements PlanActivities {
     return new RetentionSchedules(calls.schedules()).due(archive, records, there, time.now());
   }
 
-  /** Volumes without any point, according to their primary archives. */
   private Set<String> withoutPoint(CatalogView view) {
     Map<String, Reply.Volumes> heard =
         asked.volumes(view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList());
@@ -217,12 +216,13 @@ public final class Planner implements PlanActivities {
         .collect(Collectors.toSet());
   }
 
-  private static RunInput read(RunType type, Map<String, Object> fields) throws RefusedException {
+  private static RunInput<?> read(RunType type, Map<String, Object> fields)
+      throws RefusedException {
     try {
       return RunPayloads.read(Cbor.json().writeValueAsBytes(fields), type.input());
     } catch (IOException e) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "'with' is no input of " + type.name())
+          Refusal.of(RefusalCode.BAD_INPUT, "'with' is not a valid input for " + type.name())
               .found(RunPayloads.reason(e)));
     }
   }
@@ -287,7 +287,7 @@ public final class Planner implements PlanActivities {
     Optional<String> from = Optional.ofNullable(input.archive());
     String source = archive(record, input.archive());
     long rate = Rate.bytesPerSecond(input.rateLimit());
-    // Checks the name before the server is asked.
+    // Validates the name before contacting the server.
     Optional<String> seedNode = input.seedPlace().flatMap(Place::node);
     chosen(() -> ReplicatePlan.target(view, input.to(), seedNode));
     Map<String, Reply.VolumeFacts> facts = asked.facts(input.volume(), List.of(source, input.to()));
@@ -310,12 +310,12 @@ public final class Planner implements PlanActivities {
     });
     Map<String, Reply.VolumeFacts> facts =
         asked.facts(input.volume(), List.of(input.to(), record.storage()));
-    // The storage knows what is in the log. Other servers may be away: that can be the reason for
-    // this change.
+    // The storage server knows what is in the log. Other servers may be unreachable, which may be
+    // the reason for this change.
     if (record.kind() == VolumeKind.PLAIN && !input.acceptGap())
       asked
           .answers(input.volume(), record.copiesBut(input.to()))
-          .forEach((server, its) -> its.ifPresent(one -> facts.put(server, one)));
+          .forEach((server, answer) -> answer.ifPresent(one -> facts.put(server, one)));
     return chosen(
         () -> ChangePrimaryPlan.choose(head(), record, input.to(), facts, input.acceptGap()));
   }
@@ -343,7 +343,8 @@ public final class Planner implements PlanActivities {
     ProtectionRecord record = calls.volume(input.volume());
     Place to = Place.parse("target", input.to());
     long rate = Rate.bytesPerSecond(input.rateLimit());
-    PointLookup.Found found = found(record, input.archive(), input.which(), Away.ANOTHER_DOES);
+    PointLookup.Found found =
+        found(record, input.archive(), input.which(), IfUnreachable.ANOTHER_DOES);
     return chosen(() ->
         RestorePlan.choose(
                 head(),
@@ -367,7 +368,8 @@ public final class Planner implements PlanActivities {
           record, standby -> storages.containsKey(standby) && storages.get(standby).isEmpty());
       return record;
     });
-    PointLookup.Found found = found(record, input.archive(), input.which(), Away.IS_WAITED_FOR);
+    PointLookup.Found found =
+        found(record, input.archive(), input.which(), IfUnreachable.IS_WAITED_FOR);
     CatalogView view = calls.catalog();
     return new RestoreSourcePlan(
         head(),
@@ -387,7 +389,7 @@ public final class Planner implements PlanActivities {
   }
 
   private PointLookup.Found found(
-      ProtectionRecord record, String named, WhichPoint which, Away away) {
+      ProtectionRecord record, String named, WhichPoint which, IfUnreachable away) {
     return points.find(record, archive(record, named), named != null, which, away);
   }
 
@@ -452,7 +454,7 @@ public final class Planner implements PlanActivities {
               .toList();
       asked
           .answers(volume, others)
-          .forEach((server, its) -> its.ifPresent(known -> facts.put(server, known)));
+          .forEach((server, answer) -> answer.ifPresent(known -> facts.put(server, known)));
     }
     Reply.DeviceFound found = asked.device(storage, place.path(), Optional.of(volume));
     return SetVolumePlan.chooseDevice(head(), record, storage, found, facts);

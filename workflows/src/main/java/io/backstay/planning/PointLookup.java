@@ -23,18 +23,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Finds a point at one of the archives of a volume. */
-final class PointLookup {
+record PointLookup(ServerCalls calls) {
   private static final Logger LOG = LoggerFactory.getLogger(PointLookup.class);
 
-  private final ServerCalls calls;
-
-  PointLookup(ServerCalls calls) {
-    this.calls = calls;
-  }
-
   /**
-   * @param newer a newer point at another archive, if the user named this one
-   * @param away the primary archive, if it does not answer and may have a later point
+   * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
+   * @param away the primary archive, if it is unreachable and may have a later point
    */
   record Found(
       String archive, ChosenPoint point, Optional<PointSource.Newer> newer, Optional<String> away) {
@@ -43,29 +37,34 @@ final class PointLookup {
     }
   }
 
-  /** What to do if the primary archive does not answer. */
-  enum Away {
-    /** Use the point of another archive, because nothing is replaced by it. */
+  /** What to do if the primary archive is unreachable. */
+  enum IfUnreachable {
+    /** Use another archive's point, because no existing data will be overwritten. */
     ANOTHER_DOES,
     /**
-     * Wait for the primary archive. It may have a newer point, and older data must not replace
-     * newer ones.
+     * Wait for the primary archive, which may have a newer point. Older data must not replace newer
+     * data.
      */
     IS_WAITED_FOR
   }
 
   /**
-   * Searches the first archive. If the user did not name it, also searches the others: for a newer
-   * point, for a point that the first one lacks, or if the first one does not answer.
+   * Searches the archive {@code first}. Unless the user chose that archive, also searches the
+   * others, which may have a newer point or be the only reachable ones with the point.
    */
-  Found find(ProtectionRecord record, String first, boolean isNamed, WhichPoint which, Away away) {
+  Found find(
+      ProtectionRecord record,
+      String first,
+      boolean isNamed,
+      WhichPoint which,
+      IfUnreachable away) {
     String volume = record.volume();
     Wanted wanted = which.wanted(record);
     if (record.copiesBut(first).isEmpty()) return new Found(first, find(first, volume, wanted));
     Map<String, List<Point>> there = newest(volume, record.copies());
     if (which.isNewest()) {
       PointSource source = PointSource.newest(first, isNamed, there);
-      String archive = away == Away.IS_WAITED_FOR ? source.awaited() : source.archive();
+      String archive = away == IfUnreachable.IS_WAITED_FOR ? source.awaited() : source.archive();
       return new Found(
           archive,
           find(archive, volume, wanted),
@@ -73,8 +72,8 @@ final class PointLookup {
           source.away().filter(it -> !it.equals(archive)));
     }
     if (isNamed) return new Found(first, find(first, volume, wanted));
-    // A point with the same gid is the same at each archive.
-    boolean isReplaced = away == Away.ANOTHER_DOES || which.gid() != null;
+    // A gid identifies the same point at every archive.
+    boolean isReplaced = away == IfUnreachable.ANOTHER_DOES || which.gid() != null;
     if (!there.containsKey(first) && isReplaced)
       for (String other : there.keySet())
         try {
@@ -101,7 +100,6 @@ final class PointLookup {
     }
   }
 
-  /** The newest points of the archives that answer. */
   private Map<String, List<Point>> newest(String volume, List<String> archives) {
     ListPoints few = new ListPoints(volume, 0, 1);
     Map<String, List<Point>> newest = new TreeMap<>();
@@ -111,7 +109,7 @@ final class PointLookup {
     return newest;
   }
 
-  /** Fails with {@code point-not-reachable} and the neighbouring points. */
+  /** If there is no such point, fails with {@code point-not-reachable} and lists nearby points. */
   ChosenPoint find(String archive, String volume, Wanted wanted) {
     try {
       return PointChoice.find(
@@ -119,7 +117,8 @@ final class PointLookup {
     } catch (RefusedException e) {
       throw RefusalFailure.of(e.refusal());
     } catch (InterruptedException e) {
-      throw new IllegalStateException("the calls of an activity handle interrupts themselves", e);
+      throw new IllegalStateException(
+          "unexpected interrupt: an activity's calls handle their own interrupts", e);
     }
   }
 }

@@ -24,13 +24,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Chooses the next step of a recovery from the diagnosis. Steps that are possible now come first,
- * then those that have to wait for a server (rules P6, P7).
+ * Chooses a recovery's next step, based on the diagnosis. Steps that can run now take priority over
+ * steps that must wait for a server (rules P6, P7).
  *
- * @param hasWaited whether the run has waited long enough for servers that are away
+ * @param hasWaited whether the run has waited long enough for unreachable servers
  */
 record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWaited) {
-  /** With such a problem, the volume does not count as protected again. */
+  /** While any of these problems remains, the volume does not count as protected. */
   private static final Set<Problem.Kind> NEVER_LEFT =
       Set.of(Problem.Kind.STORAGE_NOT_SERVING, Problem.Kind.ARCHIVE_DAMAGED);
 
@@ -49,7 +49,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
     if (!waiting.isEmpty()) return waiting.getFirst();
     List<Problem> said = diagnosis.said();
     for (Problem problem : said) {
-      Optional<RunInput> run = run(problem.remedy());
+      Optional<RunInput<?>> run = run(problem.remedy());
       if (run.isPresent() && !problem.remedy().needsApproval())
         return plan(RecoveryPlan.Step.RUN, server(problem), found(problem), run, "");
     }
@@ -94,8 +94,8 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
   }
 
   /**
-   * Whether the volume does not need this copy now: other proxies and archives take over by
-   * themselves (rule R4), and clients write to the other storage (rule R8).
+   * Whether the volume can currently operate without this copy. Other proxies and archives take
+   * over automatically (rule R4), and clients write to the other storage server (rule R8).
    */
   private boolean isSpare(Copy copy, Condition condition) {
     return switch (copy.kind()) {
@@ -109,14 +109,14 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
   private RecoveryPlan next(Copy copy) {
     Conditions conditions = diagnosis.conditions();
     Choice choice = Ways.choose(conditions, copy);
-    boolean isAway = choice.way() == Way.RESTART || choice.way() == Way.WAIT;
-    if (!isAway) return step(copy, choice);
+    boolean isUnreachable = choice.way() == Way.RESTART || choice.way() == Way.WAIT;
+    if (!isUnreachable) return step(copy, choice);
     String server = choice.from().server();
     if (hasWaited) {
       Conditions without = conditions.without(server);
       Choice otherwise = Ways.choose(without, copy);
       boolean isHarmless = !otherwise.way().needsApproval() && otherwise.way() != Way.WAIT;
-      // A person decides whether to wait longer for lost data.
+      // If the data is known to be lost, let an operator decide whether to keep waiting.
       boolean isLost = conditions.of(copy) != Condition.AWAY && otherwise.way() == Way.RESTORE;
       if (isHarmless || isLost) return step(copy, otherwise);
     }
@@ -138,7 +138,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
           Optional.of(new FullBackup.Input(record().volume(), null, record().unlessPrimary(from))),
           "");
     Remedy remedy = diagnosis.remedy(copy, choice);
-    Optional<RunInput> run = run(remedy);
+    Optional<RunInput<?>> run = run(remedy);
     Way way = choice.way();
     boolean canAct = run.isPresent() || way == Way.SEND_AGAIN || way == Way.ACCEPT_LOSS;
     RecoveryPlan.Step step =
@@ -150,8 +150,8 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
     return plan(step, copy.server(), diagnosis.reason(copy), run, remedy.loses());
   }
 
-  /** Only the first step, because the volume is examined again before the next one. */
-  private static Optional<RunInput> run(Remedy remedy) {
+  /** Returns only the first step, because the volume is re-examined after each step. */
+  private static Optional<RunInput<?>> run(Remedy remedy) {
     return remedy.steps().stream()
         .findFirst()
         .filter(Step.Run.class::isInstance)
@@ -159,10 +159,14 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
   }
 
   private RecoveryPlan plan(
-      RecoveryPlan.Step step, String server, String reason, Optional<RunInput> run, String loses) {
+      RecoveryPlan.Step step,
+      String server,
+      String reason,
+      Optional<RunInput<?>> run,
+      String loses) {
     Map<String, Object> fields =
-        run.<Map<String, Object>>map(
-                its -> Cbor.json().convertValue(its, new TypeReference<Map<String, Object>>() {}))
+        run.<Map<String, Object>>map(value ->
+                Cbor.json().convertValue(value, new TypeReference<Map<String, Object>>() {}))
             .orElse(Map.of());
     return new RecoveryPlan(
         head,

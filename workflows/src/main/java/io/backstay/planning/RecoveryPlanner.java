@@ -14,13 +14,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Asks the servers of a volume for its condition, for {@link RecoveryChoice}. */
-final class RecoveryPlanner {
-  private final ServerCalls calls;
-
-  RecoveryPlanner(ServerCalls calls) {
-    this.calls = calls;
-  }
+/** Queries a volume's servers for the facts that {@link RecoveryChoice} needs. */
+record RecoveryPlanner(ServerCalls calls) {
 
   RecoveryPlan next(Plan.Head head, String volume, boolean hasWaited) {
     CatalogView view = calls.catalog();

@@ -16,25 +16,21 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** Questions to servers that several planners use. */
 record ServersAsked(ServerCalls calls) {
-  /**
-   * The facts of these servers about the volume, without those that do not have it. All must
-   * answer.
-   */
+  /** The volume's facts from each listed server that has the volume. All servers must respond. */
   Map<String, Reply.VolumeFacts> facts(String volume, List<String> servers) {
     Map<String, Reply.VolumeFacts> facts = new TreeMap<>();
     for (String server : servers) {
       var volumes = calls.ask(server, new Command.ListVolumes(volume), Reply.Volumes.class);
-      ServerCalls.known(volumes, volume).ifPresent(its -> facts.put(server, its));
+      ServerCalls.known(volumes, volume).ifPresent(known -> facts.put(server, known));
     }
     return facts;
   }
 
   /**
-   * The file or device at a path of a storage.
+   * The file or device at a path on a storage server.
    *
-   * @param volume volume to which the device should belong; empty if it must not belong to any
+   * @param volume volume that should own the device; empty if the device must be unused
    */
   Reply.DeviceFound device(String storage, String path, Optional<String> volume) {
     return calls.ask(storage, new Command.ExamineDevice(path, volume), Reply.DeviceFound.class);
@@ -44,37 +40,32 @@ record ServersAsked(ServerCalls calls) {
     return view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
   }
 
-  /** The facts about all volumes from the servers that are not away. */
   Map<String, Reply.Volumes> volumes(Collection<String> servers) {
     return calls.askThoseThere(servers, new Command.ListVolumes(), Reply.Volumes.class);
   }
 
-  /**
-   * The facts about one volume from the servers that are not away; empty for a server that does not
-   * have it.
-   */
+  /** One volume's facts from the reachable servers; empty for a server that does not have it. */
   Map<String, Optional<Reply.VolumeFacts>> answers(String volume, Collection<String> servers) {
     Map<String, Optional<Reply.VolumeFacts>> answers = new HashMap<>();
     about(volume, servers)
-        .forEach((server, its) -> answers.put(server, ServerCalls.known(its, volume)));
+        .forEach((server, answer) -> answers.put(server, ServerCalls.known(answer, volume)));
     return answers;
   }
 
-  /** Like {@link #volumes}, for one volume. */
   Map<String, Reply.Volumes> about(String volume, Collection<String> servers) {
     return calls.askThoseThere(servers, new Command.ListVolumes(volume), Reply.Volumes.class);
   }
 
-  /** The archives of the group that do not answer a question about this volume. */
+  /** The archives of the group that do not respond to a query about this volume. */
   Set<String> away(CatalogView view, String volume) {
-    Set<String> away = new HashSet<>(archives(view));
-    away.removeAll(about(volume, archives(view)).keySet());
-    return away;
+    Set<String> unreachable = new HashSet<>(archives(view));
+    unreachable.removeAll(about(volume, archives(view)).keySet());
+    return unreachable;
   }
 
   /**
-   * Former archives of the volume that still have a copy of it (rule R9). A copy that is older than
-   * the volume's first record belongs to an earlier volume (rule R0).
+   * Former archives that still have a copy of the volume (rule R9). A copy that predates the
+   * volume's first record belongs to an earlier volume (rule R0).
    */
   List<String> left(CatalogView view, ProtectionRecord record) {
     List<String> others =
@@ -82,7 +73,7 @@ record ServersAsked(ServerCalls calls) {
     return about(record.volume(), others).entrySet().stream()
         .filter(answer ->
             ServerCalls.known(answer.getValue(), record.volume())
-                .filter(its -> its.recordVersion() >= record.born().orElse(0L))
+                .filter(facts -> facts.recordVersion() >= record.born().orElse(0L))
                 .isPresent())
         .map(Map.Entry::getKey)
         .sorted()

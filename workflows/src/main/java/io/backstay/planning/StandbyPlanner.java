@@ -14,13 +14,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Collects the facts for the plans that concern several storages of a volume (rule R8). */
-final class StandbyPlanner {
-  private final ServerCalls calls;
-
-  StandbyPlanner(ServerCalls calls) {
-    this.calls = calls;
-  }
+/** Collects the facts for plans that involve a volume's standby (rule R8). */
+record StandbyPlanner(ServerCalls calls) {
 
   StandbyPlan standby(Plan.Head head, ChangeStandby.Input input) throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
@@ -56,13 +51,13 @@ final class StandbyPlanner {
     Map<String, Reply.VolumeFacts> facts = new TreeMap<>();
     if (step == SwitchTargetPlan.Step.SUCCEED) {
       for (String server : new String[] {input.to(), record.primary()})
-        facts(server, record.volume()).ifPresent(its -> facts.put(server, its));
-      // The user may accept that the target does not answer.
+        facts(server, record.volume()).ifPresent(known -> facts.put(server, known));
+      // The target may be unreachable; the user can choose to proceed anyway.
       calls
           .askIfThere(
               record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
           .flatMap(volumes -> ServerCalls.known(volumes, record.volume()))
-          .ifPresent(its -> facts.put(record.storage(), its));
+          .ifPresent(known -> facts.put(record.storage(), known));
     }
     return SwitchTargetPlan.choose(head, record, input.to(), step, facts, input.acceptDifference());
   }

@@ -17,44 +17,47 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Finds out which servers can bring a cleared volume back. */
+/** Determines which servers can recover a cleared volume. */
 record UndeletePlanner(ServerCalls calls) {
   UndeletePlan plan(Plan.Head head, Undelete.Input input) throws RefusedException {
     CatalogView view = calls.catalog();
     ServersAsked asked = new ServersAsked(calls);
     List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
     Map<String, Reply.Volumes> answers = asked.volumes(all);
-    List<String> away = all.stream().filter(archive -> !answers.containsKey(archive)).toList();
+    List<String> unreachable =
+        all.stream().filter(archive -> !answers.containsKey(archive)).toList();
     Optional<ProtectionRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
     Optional<Recoverable> newest = Recoverable.volume(Recoverable.in(answers), input.name());
     ProtectionRecord record;
     if (newest.isPresent()) {
       record = calls.volume(newest.get().copy()).named(input.volume());
-      if (now.filter(its -> !its.born().equals(record.born())).isPresent())
-        throw isTaken(input, newest.get());
+      if (now.filter(protectionRecord -> !protectionRecord.born().equals(record.born()))
+          .isPresent()) throw isTaken(input, newest.get());
     } else {
       record =
-          now.filter(its -> isStillReserved(view, input) || isBackInPart(asked, its))
-              .orElseThrow(() -> away.isEmpty() ? nothing(input) : unanswered(input, away));
+          now.filter(protectionRecord ->
+                  isStillReserved(view, input) || isBackInPart(asked, protectionRecord))
+              .orElseThrow(
+                  () -> unreachable.isEmpty() ? nothing(input) : unanswered(input, unreachable));
     }
     long epoch =
         answers.values().stream()
-            .flatMap(its -> its.find(input.volume()).stream())
+            .flatMap(volumes -> volumes.find(input.volume()).stream())
             .mapToLong(Reply.VolumeFacts::epoch)
             .max()
             .orElse(0);
     List<String> archives = record.copies().stream().filter(answers::containsKey).toList();
-    if (archives.isEmpty() && !away.isEmpty()) throw unanswered(input, away);
+    if (archives.isEmpty() && !unreachable.isEmpty()) throw unanswered(input, unreachable);
     return new UndeletePlan(head, record, epoch, archives);
   }
 
-  /** An earlier run was terminated. This one repeats its steps and releases the volume. */
+  /** Whether a terminated run still holds the reservation. If so, this run repeats the steps. */
   private static boolean isStillReserved(CatalogView view, Undelete.Input input) {
     return view.reservations().stream()
         .anyMatch(held -> held.workflowId().equals(input.workflowId()));
   }
 
-  /** An earlier run was interrupted before it reached the storage. */
+  /** Whether an earlier run was interrupted before it reached the storage server. */
   private static boolean isBackInPart(ServersAsked asked, ProtectionRecord record) {
     Optional<Reply.VolumeFacts> there =
         asked.answers(record.volume(), List.of(record.storage())).get(record.storage());
@@ -64,31 +67,32 @@ record UndeletePlanner(ServerCalls calls) {
   private static RefusedException nothing(Undelete.Input input) {
     return new RefusedException(
         Refusal.of(
-                RefusalCode.UNKNOWN_VOLUME,
-                "no archive can bring '%s' back".formatted(input.name()))
+                RefusalCode.UNKNOWN_VOLUME, "no archive can undelete '%s'".formatted(input.name()))
             .attempted(input.summary())
-            .found("it was never cleared, or more than 7 days ago, or its disk was full since")
-            .next("backstay undelete lists all that can be brought back"));
+            .found(
+                "the volume was never cleared, was cleared more than 7 days ago, or was"
+                    + " purged because the disk filled up")
+            .next("to list everything that can be undeleted: backstay undelete"));
   }
 
   /** The run waits, because the volume may be on one of these archives (rule K4). */
-  private static RefusedException unanswered(Undelete.Input input, List<String> away) {
+  private static RefusedException unanswered(Undelete.Input input, List<String> unreachable) {
     return new RefusedException(
         Refusal.of(
                 RefusalCode.UNREACHABLE,
                 "no answer from %s, which may have '%s'"
-                    .formatted(String.join(", ", away), input.name()))
+                    .formatted(String.join(", ", unreachable), input.name()))
             .attempted(input.summary())
-            .next("Backstay retries until the server is back"));
+            .next("Backstay will retry until the server is back"));
   }
 
   private static RefusedException isTaken(Undelete.Input input, Recoverable cleared) {
     return new RefusedException(
-        Refusal.of(RefusalCode.ALREADY_EXISTS, "another volume has this name now")
+        Refusal.of(RefusalCode.ALREADY_EXISTS, "another volume now has this name")
             .attempted(input.summary())
             .found("%s was cleared at %s".formatted(cleared.copy(), cleared.deleted()))
             .next(
-                "restore its data to a file: backstay restore %s --archive %s --to PATH"
+                "restore the cleared volume's data to a file: backstay restore %s --archive %s --to PATH"
                     .formatted(cleared.copy(), cleared.archive())));
   }
 }

@@ -1,5 +1,2 @@
-/**
- * Activities that ask the servers for facts before a workflow acts. The decisions are in policy and
- * recovery.
- */
+/** Activities that collect facts for the decisions in the policy and recovery packages. */
 package io.backstay.planning;

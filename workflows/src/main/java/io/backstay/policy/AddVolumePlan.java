@@ -24,9 +24,9 @@ import java.util.stream.Stream;
  * The record of a new volume, and the servers to which it must be added.
  *
  * @param record version 1, or the record that an interrupted run has written
- * @param servers that do not have it yet: storage, then archives
- * @param begun whether an interrupted run has written the record. Then this run completes it. If
- *     this run fails, it undoes nothing, because the changes are not its own
+ * @param servers servers that do not have the volume yet: the storage server, then archives
+ * @param begun whether an interrupted run already wrote the record. If so, this run completes the
+ *     work, but does not roll back the earlier run's changes on failure
  */
 public record AddVolumePlan(Head head, ProtectionRecord record, List<String> servers, boolean begun)
     implements Plan {
@@ -35,14 +35,14 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   }
 
   /**
-   * The places for a volume's data and its copies, as requested.
+   * The requested locations of a volume's data and its copies.
    *
-   * @param node of the device; empty for the storage's node
-   * @param device path; empty for a file of {@code sizeBytes} that the storage creates
+   * @param node host of the device; empty for the storage server's host
+   * @param device path; empty for a file of {@code sizeBytes} that the server creates
    * @param log settings of the log; present for a logged volume
-   * @param archives server names, the first is the primary; empty to choose one
-   * @param copies number of archives; if fewer are named, the others are chosen
-   * @param spread label in which all archives must differ, see {@link Placement}
+   * @param archives server names, primary first; empty to choose automatically
+   * @param copies number of archives; if fewer are named, the rest are chosen automatically
+   * @param spread a label whose value must differ for each archive; see {@link Placement}
    */
   public record Wanted(
       String volume,
@@ -57,8 +57,8 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       Optional<String> spread) {}
 
   /**
-   * @param path empty for a log file that the storage creates
-   * @param shipping without proxies if all proxies of the group are meant
+   * @param path empty for a log file that the storage server creates
+   * @param shipping an empty proxy list means all proxies of the group
    */
   public record WantedLog(
       Optional<String> path,
@@ -68,7 +68,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       Optional<Integer> cutSeconds,
       Shipping shipping) {}
 
-  /** The storage's answers about the paths. */
+  /** What the storage server reported about the paths. */
   public record Found(DeviceFacts device, SourceIdentity source, Optional<DeviceFacts> log) {
     public static Found of(Reply.DeviceFound device, Optional<DeviceFacts> log) {
       return new Found(device.facts(), device.source(), log);
@@ -79,7 +79,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
    * The servers of a new volume.
    *
    * @param archives the first is the primary
-   * @param proxies in the order in which the storage tries them; empty for a plain volume
+   * @param proxies in order of preference; empty for a plain volume
    */
   public record Parties(
       ServerRecord storage, List<ServerRecord> archives, List<ServerRecord> proxies) {
@@ -88,20 +88,17 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       proxies = List.copyOf(proxies);
     }
 
-    /**
-     * Names of the servers to which the volume is added now. Proxies get its record later, with the
-     * log.
-     */
+    /** The servers that get the volume now. Proxies receive the record later, with the log. */
     public List<String> taking() {
       return Stream.concat(Stream.of(storage), archives.stream()).map(ServerRecord::name).toList();
     }
   }
 
   /**
-   * @param away archives that do not answer now
+   * @param unreachable currently unreachable archives
    * @throws RefusedException {@code bad-input}, {@code unknown-server} or {@code too-few-archives}
    */
-  public static Parties servers(CatalogView view, Wanted wanted, Set<String> away)
+  public static Parties servers(CatalogView view, Wanted wanted, Set<String> unreachable)
       throws RefusedException {
     GroupServers servers = new GroupServers(view);
     if (wanted.node().isPresent()) servers.node(wanted.node());
@@ -115,53 +112,53 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.BAD_INPUT,
-                  "storage %s is not on the device's node %s"
+                  "storage server %s is not on %s, the host that has the device"
                       .formatted(storage.name(), wanted.node().get()))
               .found("%s is on %s".formatted(storage.name(), storage.node())));
     }
     return new Parties(
         storage,
-        archives(view, wanted, storage, away),
+        archives(view, wanted, storage, unreachable),
         wanted.log().isEmpty() ? List.of() : proxies(servers, wanted.log().get().shipping()));
   }
 
   /**
-   * Refuses archives that do not answer, because a new volume has to be added at all of its
-   * archives now.
+   * Refuses if an archive is unreachable, because a new volume must be added to all its archives
+   * immediately.
    *
-   * @param answering archives that answer
+   * @param answering the reachable archives
    */
   public static void requireThere(Parties parties, Set<String> answering) throws RefusedException {
-    List<String> away =
+    List<String> unreachable =
         parties.archives().stream()
             .map(ServerRecord::name)
             .filter(archive -> !answering.contains(archive))
             .toList();
-    if (away.isEmpty()) return;
+    if (unreachable.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "%s does not answer".formatted(String.join(", ", away)))
-            .attempted("add a volume at " + String.join(", ", parties.taking()))
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                "%s does not answer".formatted(String.join(", ", unreachable)))
+            .attempted("add a volume on " + String.join(", ", parties.taking()))
             .next(
-                "start it ('backstay doctor' says how), or leave it out with --archive and give it a copy later: backstay replicate"));
+                "start the server ('backstay doctor' shows how), or choose other archives"
+                    + " with --archive and add this copy later with 'backstay replicate'"));
   }
 
-  /**
-   * Whether the choice depends on which archives answer: only if there is more than one
-   * possibility.
-   */
+  /** Whether archives must be chosen automatically, so that their reachability matters. */
   public static boolean choosesArchives(CatalogView view, Wanted wanted) {
     return wanted.copies().isPresent()
         || wanted.archives().isEmpty() && view.servers(Role.ARCHIVE).size() > 1;
   }
 
-  /** One for a new volume. After an interrupted run, the number of archives that it chose. */
+  /** The number of copies that an interrupted run chose; 1 for a new volume. */
   private static int copiesNow(CatalogView view, Wanted wanted) {
     ProtectionRecord existing = view.volumes().get(wanted.volume());
     return existing == null ? 1 : existing.copies().size();
   }
 
   private static List<ServerRecord> archives(
-      CatalogView view, Wanted wanted, ServerRecord storage, Set<String> away)
+      CatalogView view, Wanted wanted, ServerRecord storage, Set<String> unreachable)
       throws RefusedException {
     GroupServers servers = new GroupServers(view);
     List<ServerRecord> named = servers.allNamed(wanted.archives(), Role.ARCHIVE);
@@ -169,7 +166,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       return List.of(servers.chosen(Optional.empty(), Role.ARCHIVE, _ -> true, ""));
     int copies = wanted.copies().orElse(named.isEmpty() ? copiesNow(view, wanted) : named.size());
     return Placement.of(view)
-        .without(away)
+        .without(unreachable)
         .choose(wanted.volume(), storage, named, copies, wanted.spread());
   }
 
@@ -181,7 +178,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   }
 
   /**
-   * @param found the storage's answers about the paths
+   * @param found what the storage server reported about the paths
    * @param knowing names of the servers that already know the volume from another run
    * @throws RefusedException {@code not-found}, {@code bad-input} or {@code already-exists}
    */
@@ -211,9 +208,9 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
     if (wanted.device().isEmpty()) return wanted.sizeBytes().orElseThrow();
     if (facts.kind() == DeviceFacts.Kind.ABSENT) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "there is nothing at " + where)
+          Refusal.of(RefusalCode.NOT_FOUND, "nothing exists at " + where)
               .attempted("protect %s as %s".formatted(where, wanted.volume()))
-              .next("give the path of a file or block device on the storage's node"));
+              .next("specify the path of a file or block device on the storage server's host"));
     }
     if (facts.sizeBytes() <= 0 || facts.sizeBytes() % SizeChange.SECTOR_BYTES != 0) {
       throw new RefusedException(
@@ -222,8 +219,8 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
               .found("%d bytes".formatted(facts.sizeBytes()))
               .next(
                   facts.sizeBytes() <= 0
-                      ? "give a file or block device that is not empty"
-                      : "extend it with zeroes: truncate -s %512 " + facts.path()));
+                      ? "specify a file or block device that is not empty"
+                      : "pad the file with zeroes: truncate -s %512 " + facts.path()));
     }
     return facts.sizeBytes();
   }
@@ -249,7 +246,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
         copies.subList(0, archives),
         copies.getFirst(),
         log,
-        wanted.log().map(its -> shipping(its.shipping(), parties)),
+        wanted.log().map(value -> shipping(value.shipping(), parties)),
         found.source(),
         copies.subList(archives, copies.size()),
         List.of(),
@@ -267,8 +264,8 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   }
 
   /**
-   * Whether an interrupted run had the same input, so that this one can complete it. Proxies do not
-   * count if they were not named, because the group may have had others then.
+   * Whether an interrupted run had the same input, so that this run can complete its work. Proxies
+   * are ignored unless the user named them, because the group's proxies may have changed since.
    */
   private static boolean isAskedFor(
       Wanted wanted, ProtectionRecord record, ProtectionRecord existing) {
@@ -299,7 +296,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
                         existing.storage(),
                         String.join(", ", existing.copies())))
             .next(
-                "choose another name; backstay volume show %s shows what it has"
+                "choose another name; backstay volume show %s shows the existing volume"
                     .formatted(existing.volume())));
   }
 
@@ -316,12 +313,12 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
   @Override
   public String words() {
     List<String> proxies = proxies(record);
-    return "protect %s of %s, %s, at %s%s"
+    return "protect %s of %s (%s) on %s%s"
         .formatted(
             Plan.bytes(record.sizeBytes()),
             record.device(),
             record.kind().word(),
             String.join(", ", servers),
-            proxies.isEmpty() ? "" : ", its log through " + String.join(", ", proxies));
+            proxies.isEmpty() ? "" : ", sending its log through " + String.join(", ", proxies));
   }
 }

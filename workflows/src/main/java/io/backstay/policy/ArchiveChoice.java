@@ -10,12 +10,12 @@ import io.backstay.model.VolumeKind;
 import io.backstay.wire.CatalogView;
 import java.util.Optional;
 
-/** Chooses the archive of a volume for an operation. */
+/** Chooses which of a volume's archives an operation uses. */
 public final class ArchiveChoice {
   private ArchiveChoice() {}
 
   /**
-   * @param named one of the volume's archives; empty for its primary one
+   * @param named one of the volume's archives; empty for its primary archive
    * @throws RefusedException {@code bad-input} or {@code unknown-server}
    */
   public static ServerRecord of(CatalogView view, ProtectionRecord record, Optional<String> named)
@@ -26,8 +26,8 @@ public final class ArchiveChoice {
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.BAD_INPUT,
-                "%s is not an archive of %s".formatted(name, record.volume()))
-            .found("archives of the volume: " + String.join(", ", record.copies())));
+                "%s is not an archive for %s".formatted(name, record.volume()))
+            .found("the volume's archives: " + String.join(", ", record.copies())));
   }
 
   /**
@@ -38,6 +38,6 @@ public final class ArchiveChoice {
     throw new RefusedException(
         Refusal.of(RefusalCode.NEEDS_LOG, "a plain volume has no log")
             .attempted("%s %s".formatted(attempted, record.volume()))
-            .next("to make a point, run a full backup"));
+            .next("to create a restore point, run a full backup"));
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.policy;
 
-/** The archive that carries out a run's work. */
+/** The archive that performs a run's work. */
 public record ArchivePlan(Head head, String volume, String archive) implements Plan {
   @Override
   public String server() {

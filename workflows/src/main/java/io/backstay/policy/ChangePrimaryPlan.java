@@ -18,17 +18,16 @@ import java.util.Optional;
 /**
  * The new primary archive of a volume (rule R6).
  *
- * @param record with the new primary archive
- * @param before the former primary archive
- * @param gapSeconds how much older the newest point of the new primary archive is than that of the
- *     others
+ * @param record the record, updated with the new primary archive
+ * @param before the previous primary archive
+ * @param gapSeconds how far the new primary archive lags behind the other archives
  */
 public record ChangePrimaryPlan(
     Head head, ProtectionRecord record, String before, Optional<Long> gapSeconds) implements Plan {
   /**
-   * @param facts the servers' answers about the volume, by name: from the new primary archive, the
-   *     storage and, for a plain volume, the other archives that answer
-   * @param acceptGap whether the archive may lack points that another one has
+   * @param facts the volume's facts by server name, from the new primary archive, the storage
+   *     server and, for a plain volume, the other reachable archives
+   * @param acceptGap whether to proceed if the archive lacks points that another archive has
    * @throws RefusedException {@code wrong-state}
    */
   public static ChangePrimaryPlan choose(
@@ -40,7 +39,7 @@ public record ChangePrimaryPlan(
       throws RefusedException {
     Optional<Instant> there = Optional.ofNullable(facts.get(to)).flatMap(Lateness::upToDateAt);
     if (there.isEmpty())
-      throw refused(record, to, "it has no restorable point of the volume")
+      throw refused(record, to, "that archive has no restorable point for the volume")
           .get("backstay replicate %s --to %s".formatted(record.volume(), to));
     Optional<Duration> gap = gap(record, to, there.get(), facts);
     boolean isKnown = record.primary().equals(to) || facts.containsKey(record.primary());
@@ -49,18 +48,22 @@ public record ChangePrimaryPlan(
               record,
               to,
               "%s does not answer and may have newer points".formatted(record.primary()))
-          .get("give --accept-gap to change it anyway; no point is deleted");
+          .get("use --accept-gap to change the primary archive anyway; no point is deleted");
     if (!acceptGap && gap.filter(it -> it.compareTo(PointChoice.maxGap(record)) > 0).isPresent())
-      throw refused(record, to, "its newest point is %s older".formatted(Plan.span(gap.get())))
+      throw refused(
+              record,
+              to,
+              "that archive's newest point is %s behind the newest data"
+                  .formatted(Plan.span(gap.get())))
           .get(
-              "wait, or run 'backstay replicate %s --to %s'; --accept-gap changes it anyway"
+              "wait, or run 'backstay replicate %s --to %s'; to change the primary archive anyway, add --accept-gap"
                   .formatted(record.volume(), to));
     ProtectionRecord next = record.primary().equals(to) ? record : record.withPrimary(to);
     return new ChangePrimaryPlan(head, next, record.primary(), gap.map(Duration::toSeconds));
   }
 
   /**
-   * Checks that need no answer from the archive.
+   * Performs the checks that do not require contacting the archive.
    *
    * @throws RefusedException {@code unknown-server} or {@code wrong-state}
    */
@@ -68,22 +71,22 @@ public record ChangePrimaryPlan(
       throws RefusedException {
     new GroupServers(view).named(to, Role.ARCHIVE);
     if (!record.copies().contains(to))
-      throw refused(record, to, "it has no copy of the volume")
+      throw refused(record, to, "that archive has no copy of the volume")
           .get("backstay replicate %s --to %s".formatted(record.volume(), to));
-    // Diffs that other archives already have would never be sent to this one.
+    // An archive that does not receive the log would never get the diffs that the others have.
     if (record.kind() == VolumeKind.LOGGED && !record.archives().contains(to))
-      throw refused(record, to, "it does not get the log of the volume")
+      throw refused(record, to, "that archive does not receive the volume's log")
           .get("backstay synchronize %s --archive %s".formatted(record.volume(), to));
   }
 
-  /** Compares with the newest cut of the storage, or with the newest point of another archive. */
+  /** How far the archive lags behind the newest cut or another archive's newest point. */
   private static Optional<Duration> gap(
       ProtectionRecord record, String to, Instant there, Map<String, Reply.VolumeFacts> facts) {
     List<Instant> others = new ArrayList<>();
-    facts.forEach((server, its) -> {
+    facts.forEach((server, answer) -> {
       if (server.equals(record.storage()))
-        its.log().flatMap(log -> log.newestCut()).ifPresent(cut -> others.add(cut.time()));
-      else if (!server.equals(to)) Lateness.upToDateAt(its).ifPresent(others::add);
+        answer.log().flatMap(log -> log.newestCut()).ifPresent(cut -> others.add(cut.time()));
+      else if (!server.equals(to)) Lateness.upToDateAt(answer).ifPresent(others::add);
     });
     return others.stream()
         .max(Instant::compareTo)
@@ -100,7 +103,8 @@ public record ChangePrimaryPlan(
         new RefusedException(
             Refusal.of(
                     RefusalCode.WRONG_STATE,
-                    "%s cannot become the primary archive of %s now".formatted(to, record.volume()))
+                    "%s cannot become the primary archive of %s right now"
+                        .formatted(to, record.volume()))
                 .attempted("make %s the primary archive of %s".formatted(to, record.volume()))
                 .found(why)
                 .next(next));
@@ -119,7 +123,7 @@ public record ChangePrimaryPlan(
   @Override
   public String words() {
     return before.equals(record.primary())
-        ? "%s is the primary archive of %s already".formatted(before, volume())
+        ? "%s is already the primary archive of %s".formatted(before, volume())
         : "make %s the primary archive of %s instead of %s"
             .formatted(record.primary(), volume(), before);
   }

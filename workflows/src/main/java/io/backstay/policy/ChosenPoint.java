@@ -11,7 +11,7 @@ import java.util.Optional;
 /**
  * The selected point.
  *
- * @param gap present if a time was requested: how much older the point is
+ * @param gap how much older the point is than the requested time, if a time was requested
  */
 public record ChosenPoint(Point point, Optional<Gap> gap) {
   public ChosenPoint {
@@ -23,20 +23,20 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     return new ChosenPoint(point, Optional.empty());
   }
 
-  /** Such as "gid 7 at 2026-11-21T08:00:00Z", and how much older it is than the requested time. */
+  /** Text like "gid 7 at 2026-11-21T08:00:00Z", plus the gap to the requested time. */
   public String words() {
     return "gid %d at %s%s".formatted(point.gid(), point.time(), words(gap));
   }
 
   static String words(Optional<Gap> gap) {
-    return gap.map(its -> ", " + its.words()).orElse("");
+    return gap.map(missing -> ", " + missing.words()).orElse("");
   }
 
-  /** The reason why a point is valid for a later time (rule M4). */
+  /** Why a point is also valid for a later requested time (rule M4). */
   public enum Evidence {
-    /** Nothing was written between the point and that time. */
+    /** Nothing was written between the point and the requested time. */
     NOTHING_WRITTEN,
-    /** There may have been writes, but the gap is not longer than allowed. */
+    /** There may have been writes, but the gap is within the allowed maximum. */
     WITHIN_MAX_GAP;
 
     @JsonValue
@@ -47,7 +47,7 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
 
   /**
    * @param asked the requested time
-   * @param length from the point to that time
+   * @param length how much older the point is than the requested time
    */
   public record Gap(Instant asked, Duration length, Evidence evidence) {
     public Gap {
@@ -65,7 +65,7 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     String words() {
       String before = "%s before %s".formatted(Plan.span(length), asked);
       return switch (evidence) {
-        case NOTHING_WRITTEN -> before + ", nothing was written between";
+        case NOTHING_WRITTEN -> before + ", with no writes in between";
         case WITHIN_MAX_GAP -> before;
       };
     }

@@ -10,13 +10,13 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The servers from which a volume is removed, in order. Archives come first: if they refuse (a held
- * point, a missing grant), nothing has been removed yet. Then the storage, and last the proxies,
- * because they would get the volume again as long as the storage sends its log.
+ * The servers from which a volume is removed, in order. Archives come first, so nothing is removed
+ * if one refuses (a held point, a missing grant). The storage server is next. Proxies come last,
+ * because incoming log data would recreate the volume there.
  *
- * @param servers archives and storage only if they still know the volume, because an earlier run
- *     may have been interrupted. All proxies, because a proxy that does not know the volume now may
- *     get its log until the storage has forgotten it
+ * @param servers the archives and the storage server, except those already cleared by an
+ *     interrupted run. All proxies are always included, because any proxy may still receive the log
+ *     until the storage server has removed the volume
  */
 public record ClearVolumePlan(Head head, String volume, String storage, List<String> servers)
     implements Plan {
@@ -25,14 +25,14 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
   }
 
   /**
-   * @param knowing names of the archives and storages that know the volume
+   * @param knowing names of the archives and storage servers that know the volume
    * @param left former archives of the volume that still have a copy
-   * @throws RefusedException {@code wrong-state} if a standby serves it
+   * @throws RefusedException {@code wrong-state} if a standby serves the volume
    */
   public static ClearVolumePlan choose(
       Head head, ProtectionRecord record, Set<String> knowing, List<String> left)
       throws RefusedException {
-    if (Names.isPutAside(record.volume()))
+    if (Names.isSetAside(record.volume()))
       return new ClearVolumePlan(
           head,
           record.volume(),
@@ -45,14 +45,15 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
             left.stream(),
             Stream.concat(record.copies().stream(), Stream.of(record.storage()))
                 .filter(knowing::contains));
-    Stream<String> proxies = record.shipping().stream().flatMap(its -> its.allProxies().stream());
+    Stream<String> proxies =
+        record.shipping().stream().flatMap(shipping -> shipping.allProxies().stream());
     return new ClearVolumePlan(
         head, record.volume(), record.storage(), Stream.concat(known, proxies).toList());
   }
 
   /**
-   * Refuses if there is a standby. It has to be removed first by its own command, which prints
-   * where its data are.
+   * Refuses if there is a standby. The standby must first be removed with a separate command, which
+   * prints where its data is.
    *
    * @throws RefusedException {@code wrong-state} while a standby serves the volume
    */
@@ -64,7 +65,7 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
             .attempted("clear " + record.volume())
             .found("%s serves it, too".formatted(standby))
             .next(
-                "first: backstay volume standby remove %s --on %s"
+                "first run: backstay volume standby remove %s --on %s"
                     .formatted(record.volume(), standby)));
   }
 
@@ -75,10 +76,10 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
 
   @Override
   public String words() {
-    if (Names.isPutAside(volume))
+    if (Names.isSetAside(volume))
       return "delete %s at %s".formatted(volume, String.join(", ", servers));
     return servers.isEmpty()
-        ? "no server knows %s any more: remove its record".formatted(volume)
-        : "clear %s at %s, then remove its record".formatted(volume, String.join(", ", servers));
+        ? "%s no longer exists on any server: remove its record".formatted(volume)
+        : "clear %s on %s, then remove its record".formatted(volume, String.join(", ", servers));
   }
 }

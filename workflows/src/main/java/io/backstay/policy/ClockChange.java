@@ -13,13 +13,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A day on which a time of day is skipped or occurs twice, because clocks are changed. A daily run
- * at that time is started exactly once on that day, too (rule S2).
+ * A day on which a clock change skips or repeats a given time of day. A daily run scheduled for
+ * that time still starts exactly once (rule S2).
  *
- * @param instead start of the run if its time is skipped; empty if its time occurs twice
+ * @param instead the actual start time if the scheduled time is skipped; empty if it is repeated
  */
 public record ClockChange(LocalDate day, Optional<LocalTime> instead) {
-  /** The clock changes in a period that affect this time of day, the earliest first. */
+  /** The clock changes within the period that affect this time of day, earliest first. */
   public static List<ClockChange> of(LocalTime at, ZoneId zone, Instant from, Duration period) {
     List<ClockChange> changes = new ArrayList<>();
     ZoneRules rules = zone.getRules();
@@ -29,7 +29,7 @@ public record ClockChange(LocalDate day, Optional<LocalTime> instead) {
       LocalDateTime begin = next.isGap() ? next.getDateTimeBefore() : next.getDateTimeAfter();
       LocalDateTime end = next.isGap() ? next.getDateTimeAfter() : next.getDateTimeBefore();
       LocalDateTime then = begin.toLocalDate().atTime(at);
-      if (then.isBefore(begin)) then = then.plusDays(1); // Clocks may be changed at midnight.
+      if (then.isBefore(begin)) then = then.plusDays(1); // A clock change can occur at midnight.
       if (!then.isBefore(end)) continue;
       changes.add(
           new ClockChange(

@@ -15,16 +15,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The next step until a volume no longer depends on a server (rule R9). It is decided anew after
- * each step, so the next run can continue an interrupted one.
+ * The next step in moving a volume off a server (rule R9). It is recomputed after each step, so a
+ * new run can resume an interrupted drain.
  *
- * <p>No step deletes anything. The server keeps its copy, which is not updated any more.
+ * <p>No step deletes anything. The server keeps its copy, which is no longer updated.
  *
- * @param record the present record; for {@link Step#LEAVE} and the backups the new one
- * @param leaving the server that is drained
- * @param to the archive of the step; empty if the step has none
- * @param proxies of the volume after {@link Step#CHANGE_PROXIES}
- * @param provenBy archives that must have all writes until now before the record is changed
+ * @param record the new record for {@link Step#LEAVE} and the backup steps; otherwise the current
+ *     record
+ * @param leaving the server being drained
+ * @param to the archive that the step concerns; empty if none
+ * @param proxies the volume's proxies after {@link Step#CHANGE_PROXIES}
+ * @param provenBy archives that must receive all earlier writes before the record is changed
  */
 public record DrainPlan(
     Head head,
@@ -35,20 +36,20 @@ public record DrainPlan(
     List<String> proxies,
     List<String> provenBy)
     implements Plan {
-  /** Each step is a separate run, except for waiting and the last two. */
+  /** Each step is a separate run, except for WAIT, LEAVE and NOTHING. */
   public enum Step {
-    /** The archive gets a copy, and the log from then on. */
+    /** The archive gets a copy, and receives the log from then on. */
     SYNCHRONIZE,
     REPLICATE,
     CHANGE_PRIMARY,
     CHANGE_PROXIES,
     /** A standby becomes the target. */
     SWITCH_TARGET,
-    /** The server has data that no other server has, and does not answer. */
+    /** The server is unreachable and holds the only copy of some data. */
     WAIT,
     /**
-     * The archive takes over without these data: with a new image, or with the differences from its
-     * own points.
+     * The archive takes over without the unreachable server's data. The archive receives a new
+     * image, or the changes since its own points.
      */
     FULL_BACKUP,
     HASH_BACKUP,
@@ -62,13 +63,13 @@ public record DrainPlan(
   }
 
   /**
-   * @param to the server that takes over; empty for one that the volume already uses
-   * @param acceptGap whether to continue without data that only this server has
+   * @param to the server that takes over; empty to pick a server that the volume already uses
+   * @param acceptGap whether to continue without data that only the drained server has
    */
   public record Wanted(String leaving, Optional<String> to, boolean acceptGap) {}
 
   /**
-   * @param answers answers of the servers about the volume; empty if a server does not know it
+   * @param answers the volume's facts by server; empty for a server that does not know the volume
    * @throws RefusedException {@code wrong-state} if the volume cannot leave the server now
    */
   public static DrainPlan choose(
@@ -82,17 +83,17 @@ public record DrainPlan(
     if (record.storages().contains(server)) return choice.storage();
     if (record.copies().contains(server)) return choice.archive();
     if (record.dependsOn(server)) return choice.proxy();
-    // An earlier run may have ended before it told the storage.
+    // An earlier run may have stopped before it notified the storage server.
     return choice.isKnownToStorage() ? choice.step(Step.NOTHING, "") : choice.leave(record);
   }
 
-  /** The reason why the run ends after it has waited long enough. */
+  /** The refusal that ends the run when the wait times out. */
   public Refusal onlyCopy() {
     return stillNeeded(
         record,
         leaving,
         "%s has the only copy and does not answer".formatted(leaving),
-        "start %s again, then repeat the command; if it is lost for ever, add --accept-gap for a new backup"
+        "restart %s, then rerun the command; if the server is permanently lost, add --accept-gap to make a new backup"
             .formatted(leaving));
   }
 
@@ -100,7 +101,7 @@ public record DrainPlan(
       ProtectionRecord record, String leaving, String found, String next) {
     return Refusal.of(
             RefusalCode.WRONG_STATE, "%s still needs %s".formatted(record.volume(), leaving))
-        .attempted("move %s away from %s".formatted(record.volume(), leaving))
+        .attempted("move %s off %s".formatted(record.volume(), leaving))
         .found(found)
         .next(next);
   }
@@ -125,18 +126,20 @@ public record DrainPlan(
 
     private boolean isKnownToStorage() {
       return facts(record.storage())
-          .filter(its -> its.recordVersion() < record.version())
+          .filter(facts -> facts.recordVersion() < record.version())
           .isEmpty();
     }
 
-    /** Clients write to each storage directly, so only the user can disconnect them (rule R8). */
+    /**
+     * Clients write directly to each storage server; only the user can disconnect them (rule R8).
+     */
     private DrainPlan storage() throws RefusedException {
       String volume = record.volume();
       String leaving = wanted.leaving();
       if (record.standby(leaving).isPresent())
         throw refused(
-            leaving + " is a standby, and clients may still write to it",
-            "disconnect them from %1$s, then 'backstay volume standby remove %2$s --on %1$s'"
+            leaving + " is a standby, and clients may still be writing to it",
+            "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --on %1$s'"
                 .formatted(leaving, volume));
       Optional<String> standby =
           wanted
@@ -145,11 +148,11 @@ public record DrainPlan(
               .filter(to -> record.standby(to).isPresent());
       if (standby.isPresent()) return step(Step.SWITCH_TARGET, standby.get());
       throw refused(
-          leaving + " serves the volume, and it has no standby",
+          leaving + " serves the volume, which has no standby",
           record.kind() == VolumeKind.LOGGED
-              ? "'backstay volume standby add %s --on STORAGE', let the clients write to both, then repeat the command"
+              ? "run 'backstay volume standby add %s --on STORAGE', have the clients write to both servers, then rerun the command"
                   .formatted(volume)
-              : "restore it to a device of another storage and add it there, then 'backstay volume clear %s'"
+              : "restore the volume to a device on another storage server and add it there, then run 'backstay volume clear %s'"
                   .formatted(volume));
     }
 
@@ -160,16 +163,16 @@ public record DrainPlan(
       String to = wanted.to().orElseGet(() -> otherCopy().orElse(leaving));
       if (to.equals(leaving))
         throw refused(
-            "no other archive has a copy or can get one",
+            "no other archive has a copy or can receive one",
             "add an archive: backstay up --archives N");
       boolean isReady = getsLog ? record.archives().contains(to) : hasAll(to);
       if (isReady && isPrimary) return step(Step.CHANGE_PRIMARY, to);
-      // For a logged volume, a new point proves it. For a plain one, the newest points have been
-      // compared.
+      // For a logged volume, a new point proves that the archive has everything. For a plain
+      // volume, the newest points have already been compared.
       if (isReady) return getsLog ? leave(without(), to) : leave(without());
       Step copy = getsLog ? Step.SYNCHRONIZE : Step.REPLICATE;
       if (!isPrimary || answers.containsKey(leaving)) return step(copy, to);
-      // The copy is taken from the primary archive, so another archive must become the primary one
+      // The copy is taken from the primary archive, so another archive must become the primary
       // first.
       Optional<String> other = record.copies().stream().filter(answers::containsKey).findFirst();
       if (other.isPresent() && (!getsLog || record.archives().contains(other.get())))
@@ -180,7 +183,7 @@ public record DrainPlan(
     }
 
     private DrainPlan takeOver(Step backup, String archive) {
-      // A backup is followed by replications to all replicas, which would wait for a lost one.
+      // Drop the lost server now, or the replication that follows the backup would wait for it.
       ProtectionRecord next =
           record
               .withReplica(archive)
@@ -194,12 +197,12 @@ public record DrainPlan(
       return record.withoutServer(wanted.leaving());
     }
 
-    /** Prefers an archive that gets the log. */
+    /** Prefers an archive that receives the log. */
     private Optional<String> otherCopy() {
       return record.copiesBut(wanted.leaving()).stream().findFirst();
     }
 
-    /** Whether the archive has the newest point of the leaving one, as far as that is known. */
+    /** Whether the archive has the drained archive's newest point, as far as is known. */
     private boolean hasAll(String archive) {
       long least = answers.containsKey(wanted.leaving()) ? newest(wanted.leaving()) : 0;
       return record.copies().contains(archive)
@@ -230,19 +233,18 @@ public record DrainPlan(
     }
 
     /**
-     * A proxy that does not answer may still have diffs to send; a new point at the archives will
-     * show that.
+     * If the proxy is unreachable, a new point at the archives is the proof that no diffs remain.
      */
     private void requireNothingOwed() throws RefusedException {
       String proxy = wanted.leaving();
       Optional<Reply.SpoolFacts> spool = facts(proxy).flatMap(Reply.VolumeFacts::spool);
-      if (spool.filter(its -> its.diffs() > 0 || its.taking().isPresent()).isEmpty()) return;
+      if (spool.filter(facts -> facts.diffs() > 0 || facts.taking().isPresent()).isEmpty()) return;
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.STARTING,
-                  "%s still has diffs of %s that it has to send: %d"
+                  "%s still has unsent diffs for %s (count: %d)"
                       .formatted(proxy, record.volume(), spool.get().diffs()))
-              .next("Backstay waits until the archives have them"));
+              .next("Backstay will wait until the diffs reach the archives"));
     }
 
     private RefusedException refused(String found, String next) {
@@ -269,7 +271,7 @@ public record DrainPlan(
       case CHANGE_PROXIES ->
           "send the log of %s through %s".formatted(volume(), String.join(", ", proxies));
       case WAIT -> "wait for %s, which has the only copy of %s".formatted(leaving, volume());
-      case FULL_BACKUP, HASH_BACKUP -> "back %s up to %s instead".formatted(volume(), to);
+      case FULL_BACKUP, HASH_BACKUP -> "back up %s to %s instead".formatted(volume(), to);
       case LEAVE -> "stop using %s for %s".formatted(leaving, volume());
       case NOTHING -> "%s does not need %s".formatted(volume(), leaving);
     };

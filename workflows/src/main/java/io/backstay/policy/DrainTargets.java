@@ -22,13 +22,13 @@ public final class DrainTargets {
   private DrainTargets() {}
 
   /**
-   * The volumes that depend on the server, each with its new server: the one with the fewest
-   * volumes among those that do not have this volume yet. Empty if all have it, or if the drained
-   * server is a storage.
+   * Picks a new server for each volume that depends on the drained server: the candidate that has
+   * the fewest volumes and lacks this one. No server is picked if all candidates already have the
+   * volume, or if a storage server is being drained.
    *
    * @param to the server that the user named, if any
    * @param answering names of the servers that can be reached
-   * @param stale volumes whose storage does not have the newest record yet
+   * @param stale volumes whose storage server does not have the newest record yet
    * @throws RefusedException {@code unknown-server} or {@code bad-input}
    */
   public static Map<String, Optional<String>> choose(
@@ -45,7 +45,7 @@ public final class DrainTargets {
         throw new RefusedException(
             Refusal.of(RefusalCode.BAD_INPUT, "a server cannot take over from itself")
                 .attempted("drain " + server)
-                .next("give another server with --to, or none"));
+                .next("specify a different server with --to, or omit --to"));
     }
     List<String> others =
         view.servers(role).stream()
@@ -66,7 +66,7 @@ public final class DrainTargets {
           to.or(() ->
               others.stream()
                   .filter(one -> !its(record, role).contains(one))
-                  // A server that is being restarted is better than none.
+                  // Pick an unreachable server only as a last resort; it may just be restarting.
                   .min(
                       Comparator.comparing((String one) -> !answering.contains(one))
                           .thenComparing(one -> volumes.getOrDefault(one, 0))));
@@ -86,15 +86,14 @@ public final class DrainTargets {
                                 RefusalCode.UNKNOWN_SERVER,
                                 "there is no server '%s'".formatted(server))
                             .attempted("drain " + server)
-                            .next("backstay status shows the servers of the group"))));
+                            .next("to see the group's servers: backstay status"))));
     if (record.role() != Role.CATALOG && record.role() != Role.WORKER) return record.role();
     throw new RefusedException(
         Refusal.of(RefusalCode.BAD_INPUT, "no volume depends on a " + record.role().word())
             .attempted("drain " + server)
-            .next("give a storage, a proxy or an archive"));
+            .next("specify a storage server, a proxy or an archive"));
   }
 
-  /** The servers of that role that have data of the volume. */
   private static List<String> its(ProtectionRecord record, Role role) {
     return switch (role) {
       case ARCHIVE -> record.copies();

@@ -2,7 +2,7 @@ package io.backstay.policy;
 
 import java.time.Duration;
 
-/** Formats a duration for people: "7 s", "2 min 5 s", "3 h 20 min", "4 d 2 h". */
+/** Formats a duration for display: "7 s", "2 min 5 s", "3 h 20 min", "4 d 2 h". */
 public final class DurationText {
   private DurationText() {}
 

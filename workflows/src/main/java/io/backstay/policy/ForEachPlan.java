@@ -14,9 +14,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * The runs that a run for many volumes starts.
+ * The child runs started by a multi-volume run.
  *
- * @param missing names for which there is no volume; null means none
+ * @param missing names that match no volume; null means none
  */
 public record ForEachPlan(
     Head head,
@@ -26,10 +26,11 @@ public record ForEachPlan(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> missing)
     implements Plan {
   /**
-   * @param input of the run, as JSON; null if it differs from that of the others only in the volume
-   * @param other workflow type, if it differs from that of the plan; null otherwise
-   * @param machine equal for the backups of all disks of one virtual machine; null for other runs
-   * @param servers that the run needs, first the one that does most of the work
+   * @param input the run's input as JSON; null if only the volume differs from the other inputs
+   * @param other workflow type, if it differs from the plan's; null otherwise
+   * @param machine a key shared by the backups of all disks of one virtual machine; null for other
+   *     runs
+   * @param servers servers that the run needs, starting with the one that does most of the work
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
   public record Each(
@@ -54,7 +55,7 @@ public record ForEachPlan(
     missing = missing == null ? List.of() : List.copyOf(missing);
   }
 
-  /** The servers that a run of this type needs for a volume: see {@link Each#servers}. */
+  /** The servers that this run type needs for a volume; see {@link Each#servers}. */
   public static List<String> servers(
       String run, Map<String, Object> with, ProtectionRecord record) {
     String archive = with.get("archive") instanceof String named ? named : record.primary();
@@ -69,7 +70,7 @@ public record ForEachPlan(
    * The volumes that match these names.
    *
    * @param view the catalog with all names
-   * @param wanted names, separated by commas; {@code *} stands for any characters
+   * @param wanted names, separated by commas; {@code *} matches any characters
    * @throws RefusedException {@code unknown-volume} if no volume matches
    */
   public static List<String> matching(CatalogView view, String wanted, Collection<String> names)
@@ -84,7 +85,7 @@ public record ForEachPlan(
                 .attempted("find " + wanted)
                 .found(
                     names.isEmpty()
-                        ? "there is no volume"
+                        ? "there are no volumes"
                         : "there are " + Names.some(names.stream().sorted().toList()))));
   }
 

@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The storage and the archive for a full backup.
+ * The storage server and the archive for a full backup.
  *
  * @param replicas archives to which the backup is replicated afterwards
- * @param growth present if the volume's file has grown; then the volume is resized first
+ * @param growth present if the volume's file has grown, in which case the volume is resized first
  */
 public record FullBackupPlan(
     Head head,
@@ -34,7 +34,7 @@ public record FullBackupPlan(
   }
 
   /**
-   * @param archive one of the volume's archives; empty for its primary one
+   * @param archive one of the volume's archives; empty for its primary archive
    * @throws RefusedException {@code bad-input} or {@code unknown-server}
    */
   public static FullBackupPlan choose(
@@ -48,7 +48,7 @@ public record FullBackupPlan(
     if (record.replicas().contains(to.name()))
       throw new RefusedException(
           Refusal.of(RefusalCode.BAD_INPUT, "%s is a replica".formatted(to.name()))
-              .attempted("back %s up to it".formatted(record.volume()))
+              .attempted("back up %s to that archive".formatted(record.volume()))
               .found("a replica gets its data from another archive")
               .next("backstay replicate %s --to %s".formatted(record.volume(), to.name())));
     return new FullBackupPlan(
@@ -71,7 +71,7 @@ public record FullBackupPlan(
         storage,
         archive,
         archiveAddress,
-        growing.map(its -> its.record().sizeBytes()).orElse(sizeBytes),
+        growing.map(plan -> plan.record().sizeBytes()).orElse(sizeBytes),
         bytesPerSecondMax,
         kind,
         replicas,
@@ -79,8 +79,8 @@ public record FullBackupPlan(
   }
 
   /**
-   * Archives that get the backup by replication (rule H7). A logged volume's log alone is not
-   * enough, because it contains no image.
+   * Archives that receive the backup by replication (rule H7). Logged volumes need this too,
+   * because the log contains no image.
    */
   private static List<String> others(ProtectionRecord record, String archive) {
     return archive.equals(record.primary()) ? record.copiesBut(archive) : record.replicas();
@@ -93,7 +93,7 @@ public record FullBackupPlan(
 
   @Override
   public String words() {
-    String first = growth.map(its -> its.words() + ", then ").orElse("");
+    String first = growth.map(plan -> plan.words() + ", then ").orElse("");
     return "%ssend %s of %s from %s to %s%s"
         .formatted(
             first, Plan.bytes(sizeBytes), volume, storage, archive, Plan.rate(bytesPerSecondMax));

@@ -15,17 +15,11 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Finds servers and nodes of a group by name. Without a name, all suitable servers must be on one
- * node (rules K1, K6).
+ * Finds servers and hosts of a group by name. The name may be omitted only if all suitable servers
+ * are on one host (rules K1, K6).
  */
-final class GroupServers {
-  private final CatalogView view;
+record GroupServers(CatalogView view) {
 
-  GroupServers(CatalogView view) {
-    this.view = view;
-  }
-
-  /** The server with that name and role. */
   ServerRecord named(String name, Role role) throws RefusedException {
     Optional<ServerRecord> server =
         view.servers(role).stream().filter(found -> found.name().equals(name)).findFirst();
@@ -36,25 +30,20 @@ final class GroupServers {
                     RefusalCode.UNKNOWN_SERVER,
                     "there is no %s server '%s'".formatted(role.word(), name))
                 .found(names(view.servers(role)))
-                .next("backstay status shows the servers of the group")));
+                .next("to see the group's servers: backstay status")));
   }
 
-  /** The servers with those names and that role, in the same order. */
   List<ServerRecord> allNamed(List<String> names, Role role) throws RefusedException {
     List<ServerRecord> servers = new ArrayList<>();
     for (String name : names) servers.add(named(name, role));
     return List.copyOf(servers);
   }
 
-  /** All servers of the role, sorted by name. */
   List<ServerRecord> all(Role role) {
     return view.servers(role).stream().sorted(Comparator.comparing(ServerRecord::name)).toList();
   }
 
-  /**
-   * The server with that name, or the first suitable one. If they are on several nodes, the user
-   * has to choose.
-   */
+  /** The named server, or the first suitable one. The user must choose if several hosts qualify. */
   ServerRecord chosen(Optional<String> name, Role role, Predicate<ServerRecord> fits, String where)
       throws RefusedException {
     if (name.isPresent()) return named(name.get(), role);
@@ -71,10 +60,10 @@ final class GroupServers {
                     RefusalCode.BAD_INPUT,
                     "there are several %s servers%s".formatted(role.word(), where))
                 .found(names(fitting))
-                .next("add --on with one of these names"));
+                .next("specify one of these servers with --on"));
   }
 
-  /** The node with that name, or the only node with a storage or an archive. */
+  /** The named host or, by default, the only host that runs a storage server or an archive. */
   String node(Optional<String> name) throws RefusedException {
     TreeSet<String> nodes =
         view.servers().stream()
@@ -88,10 +77,11 @@ final class GroupServers {
         name.isPresent()
             ? view.absent(
                 Refusal.of(
-                        RefusalCode.UNKNOWN_SERVER, "there is no node '%s'".formatted(name.get()))
+                        RefusalCode.UNKNOWN_SERVER, "there is no host '%s'".formatted(name.get()))
                     .found(found))
             : Refusal.of(
-                    RefusalCode.BAD_INPUT, "there are several nodes: write NODE:/absolute/path")
+                    RefusalCode.BAD_INPUT,
+                    "there are several hosts: specify the path as NODE:/absolute/path")
                 .found(found));
   }
 

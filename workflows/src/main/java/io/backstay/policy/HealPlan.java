@@ -7,7 +7,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.wire.CatalogView;
 
-/** The archive with damaged data, and the one with the correct data (rule P19). */
+/** The archive with damaged data, and the archive with an intact copy (rule P19). */
 public record HealPlan(Head head, String volume, String archive, String from) implements Plan {
   /**
    * @param from null for any other archive of the volume
@@ -27,7 +27,7 @@ public record HealPlan(Head head, String volume, String archive, String from) im
                     Refusal.of(RefusalCode.WRONG_STATE, "no other archive has the volume")
                         .attempted("heal %s at %s".formatted(record.volume(), archive))
                         .next(
-                            "backstay backup hash %s makes new points that are right; points that need the damaged data stay damaged"
+                            "run 'backstay backup hash %s' to create new, intact points; points that depend on the damaged data will remain damaged"
                                 .formatted(record.volume()))));
     return new HealPlan(head, record.volume(), archive, other);
   }
@@ -39,6 +39,7 @@ public record HealPlan(Head head, String volume, String archive, String from) im
 
   @Override
   public String words() {
-    return "replace damaged data of %s at %s with those of %s".formatted(volume, archive, from);
+    return "replace the damaged data of %s on %s with data from %s"
+        .formatted(volume, archive, from);
   }
 }

@@ -14,21 +14,21 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * The reason why a schedule does nothing for some or all of its volumes, given the present servers
- * and volumes (rule S4).
+ * Why a schedule does nothing for some or all of its volumes, given the current servers and volumes
+ * (rule S4).
  *
- * @param volumes affected volumes; empty if they do not matter
- * @param archive that the schedule names; empty if it names none
+ * @param volumes affected volumes; empty if the reason does not depend on the volume
+ * @param archive the archive that the schedule names; empty if it names none
  */
 public record IdleSchedule(
     ScheduleRecord schedule, Reason reason, List<String> volumes, String archive) {
-  /** The kind of obstacle. */
+  /** Why the schedule is idle. */
   public enum Reason {
     NO_VOLUME_MATCHES,
     UNKNOWN_ARCHIVE,
-    /** It replicates to the archive that has the only copy. */
+    /** The schedule's destination is the archive that has the only copy. */
     ONLY_COPY,
-    /** The archive has no copy that could be read. */
+    /** The archive has no copy for the run to read. */
     NO_COPY,
     /** A plain volume has no snapshots. */
     NEEDS_LOG
@@ -40,11 +40,11 @@ public record IdleSchedule(
     volumes = List.copyOf(volumes);
   }
 
-  /** All reasons; empty if the schedule works for each of its volumes. */
+  /** All reasons why the schedule is idle; empty if it works for all its volumes. */
   public static List<IdleSchedule> of(ScheduleRecord schedule, CatalogView view) {
-    // It names no volumes, and has nothing to do for an archive without policies.
+    // An automatic schedule names no volumes. Being idle is normal if its archive has no policies.
     if (RetentionSchedules.isAutomatic(schedule.run(), schedule.with())) return List.of();
-    // A part of a policy, which covers whatever copies that archive has.
+    // This schedule belongs to a policy that covers all copies at the archive.
     if (schedule.run().equals("Retain")
         && schedule.with().keySet().containsAll(Set.of("grant", "archive"))) return List.of();
     String named = schedule.run().equals("Replicate") ? "to" : "archive";
@@ -88,28 +88,28 @@ public record IdleSchedule(
     };
   }
 
-  /** The problem in words. */
+  /** A description of the problem. */
   public String words() {
     String which = Names.some(volumes);
     return switch (reason) {
       case NO_VOLUME_MATCHES -> "no volume matches '%s'".formatted(which);
-      case UNKNOWN_ARCHIVE -> "there is no archive " + archive;
+      case UNKNOWN_ARCHIVE -> "there is no archive named " + archive;
       case ONLY_COPY ->
-          "%s has the only copy of %s, so there is no second one".formatted(archive, which);
+          "%s has the only copy of %s; a second copy is required".formatted(archive, which);
       case NO_COPY -> "%s has no copy of %s".formatted(archive, which);
       case NEEDS_LOG -> "%s has no snapshots, because it is a plain volume".formatted(which);
     };
   }
 
-  /** The remedy in words. */
+  /** A description of the remedy. */
   public String advice() {
     String name = schedule.name();
     return switch (reason) {
       case NO_VOLUME_MATCHES ->
-          "remove schedule %s and add it with the right names".formatted(name);
+          "remove schedule %s and add it again with the correct names".formatted(name);
       case UNKNOWN_ARCHIVE, ONLY_COPY, NO_COPY ->
-          "remove schedule %s and add it with another archive".formatted(name);
-      case NEEDS_LOG -> "remove schedule %s and add one with --run backup".formatted(name);
+          "remove schedule %s and add it again with a different archive".formatted(name);
+      case NEEDS_LOG -> "remove schedule %s and add it again with --run backup".formatted(name);
     };
   }
 }

@@ -21,8 +21,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Finds volumes that are late according to their schedules (rule S3). This is decided by the points
- * at the archives, not by the list of runs. So it also works if no run was started.
+ * Finds volumes that are behind schedule (rule S3). Lateness is based on the points at the archives
+ * rather than the list of runs, so a late volume is detected even if no run was started.
  *
  * @param verified last successful verification, by archive and volume
  * @param isKnown false if the schedules could not be read
@@ -32,7 +32,7 @@ public record Lateness(
   /** For a group whose schedules are unknown. */
   public static final Lateness NONE = new Lateness(List.of(), Map.of(), false);
 
-  /** This many intervals may pass without a result. */
+  /** Number of schedule intervals that may pass without a result. */
   private static final int INTERVALS_MAX = 2;
 
   /** Runs that only compare, and create no points. */
@@ -42,7 +42,7 @@ public record Lateness(
   /** A copy of a volume at an archive. */
   public record Copy(String archive, String volume) {}
 
-  /** Returns the servers' facts about a volume; empty if a server did not answer. */
+  /** Returns the servers' facts about a volume; empty if a server did not respond. */
   public interface Facts {
     Optional<Reply.VolumeFacts> at(String server);
   }
@@ -50,10 +50,10 @@ public record Lateness(
   /**
    * A point, replica or verification that is too old.
    *
-   * @param due latest time at which it should have been renewed
-   * @param what description for people
-   * @param run workflow type that renews it
-   * @param archive the archive where it is too old
+   * @param due deadline for a new one
+   * @param what human-readable description
+   * @param run workflow type that produces a new one
+   * @param archive the affected archive
    */
   public record Late(String schedule, Instant due, String what, String run, String archive) {}
 
@@ -66,7 +66,7 @@ public record Lateness(
     verified = Map.copyOf(verified);
   }
 
-  /** Whether the archives have to be asked for their verifications. */
+  /** Whether the archives must be queried for their verification results. */
   public static boolean needsVerifications(Collection<ScheduleRecord> schedules) {
     return schedules.stream().anyMatch(one -> !one.paused() && VERIFYING.contains(one.run()));
   }
@@ -91,7 +91,7 @@ public record Lateness(
         .or(() -> facts.newest().map(Point::unchangedUntil));
   }
 
-  /** The schedules that add points to that copy of a volume, including paused ones. */
+  /** The schedules, including paused ones, that add points to the volume at this archive. */
   public List<ScheduleRecord> feeding(ProtectionRecord record, String archive) {
     return schedules.stream()
         .filter(one -> !VERIFYING.contains(one.run()) && !one.run().equals("Retain"))
@@ -109,23 +109,23 @@ public record Lateness(
   }
 
   /**
-   * Points, replicas and verifications that are older than twice their schedule. Paused schedules
-   * do not count.
+   * Points, replicas and verifications that are older than twice their schedule's interval. Paused
+   * schedules do not count.
    */
   public List<Late> of(ProtectionRecord record, Facts facts, Instant now) {
     List<Late> late = new ArrayList<>();
     for (ScheduleRecord schedule : schedules) {
       if (schedule.paused() || schedule.run().equals("Retain") || !isOf(schedule, record)) continue;
       String archive = archive(schedule, record);
-      Optional<Reply.VolumeFacts> its = facts.at(archive);
+      Optional<Reply.VolumeFacts> volumeFacts = facts.at(archive);
       boolean isReplica = schedule.run().equals("Replicate");
-      if (its.isEmpty() && !isReplica) continue;
-      if (isReplica && hasAll(its, facts.at(record.primary()))) continue;
+      if (volumeFacts.isEmpty() && !isReplica) continue;
+      if (isReplica && hasAll(volumeFacts, facts.at(record.primary()))) continue;
       boolean verifies = VERIFYING.contains(schedule.run());
       Optional<Instant> newest =
           verifies
               ? Optional.ofNullable(verified.get(new Copy(archive, record.volume())))
-              : its.flatMap(Lateness::upToDateAt);
+              : volumeFacts.flatMap(Lateness::upToDateAt);
       Instant due =
           due(schedule.when(), newest.filter(schedule.since()::isBefore).orElse(schedule.since()));
       if (due.isBefore(now))
@@ -148,7 +148,6 @@ public record Lateness(
         : since.plus(patience);
   }
 
-  /** Whether the replica has all points of the primary archive. */
   private static boolean hasAll(
       Optional<Reply.VolumeFacts> replica, Optional<Reply.VolumeFacts> primary) {
     Optional<Long> newest = primary.flatMap(Reply.VolumeFacts::newest).map(Point::gid);
@@ -160,15 +159,15 @@ public record Lateness(
       ScheduleRecord schedule, String archive, Optional<Instant> newest, Instant due) {
     String what =
         switch (schedule.run()) {
-          case "Replicate" -> "the replica at " + archive;
-          case "RestoreDrill", "VerifyRestore", "VerifySource" -> "the verification at " + archive;
-          default -> "the newest point at " + archive;
+          case "Replicate" -> "the replica on " + archive;
+          case "RestoreDrill", "VerifyRestore", "VerifySource" -> "the verification on " + archive;
+          default -> "a new restore point on " + archive;
         };
-    return "%s is late since %s%s; schedule %s should renew it %s, 'backstay schedule list' shows why it does not"
+    return "%s has been overdue since %s%s; schedule %s should run %s. Run 'backstay schedule list' to see what went wrong"
         .formatted(
             what,
             seconds(due),
-            newest.map(at -> ", it is of " + seconds(at)).orElse(", there is none yet"),
+            newest.map(at -> "; the last one is from " + seconds(at)).orElse("; there is none yet"),
             schedule.name(),
             words(schedule.when()));
   }
@@ -177,18 +176,23 @@ public record Lateness(
     return at.truncatedTo(ChronoUnit.SECONDS);
   }
 
-  /** Such as "every 1h", "every 1h from 22:00 to 06:00 UTC", "daily at 02:30 UTC". */
+  /** Text like "every 1h", "every 1h from 22:00 to 06:00 UTC" or "daily at 02:30 UTC". */
   public static String words(ScheduleRecord.When when) {
     return switch (when) {
       case ScheduleRecord.When.Every(Duration interval, Optional<DailyWindow> window) ->
           "every "
               + Plan.span(interval)
               + window
-                  .map(its -> " from %s to %s %s".formatted(its.from(), its.to(), its.zone()))
+                  .map(dailyWindow ->
+                      " from %s to %s %s"
+                          .formatted(dailyWindow.from(), dailyWindow.to(), dailyWindow.zone()))
                   .orElse("");
       case ScheduleRecord.When.Daily(LocalTime at, ZoneId zone, Optional<DailyWindow> window) ->
           "daily at %s %s%s"
-              .formatted(at, zone, window.map(its -> ", not after " + its.to()).orElse(""));
+              .formatted(
+                  at,
+                  zone,
+                  window.map(dailyWindow -> ", not after " + dailyWindow.to()).orElse(""));
     };
   }
 }

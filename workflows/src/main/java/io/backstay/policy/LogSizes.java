@@ -12,8 +12,8 @@ final class LogSizes {
   private static final long MIB = 1L << 20;
 
   /**
-   * The default for most volumes. Small volumes get an eighth of their size, so that hundreds of
-   * them fit in memory.
+   * The default tail size. Small volumes use an eighth of their size instead, so that hundreds of
+   * tails fit in memory.
    */
   private static final long TAIL_BYTES = 64 * MIB;
 
@@ -24,8 +24,8 @@ final class LogSizes {
   private static final int TAILS = 4;
 
   /**
-   * The log of a small volume may be shorter than the usual minimum: it must have room for eight
-   * times the size of the volume.
+   * The usual minimum log size. A small volume's log may be smaller, but is then at least eight
+   * times the volume's size.
    */
   private static final long LOG_BYTES_MIN = 512 * MIB;
 
@@ -34,8 +34,8 @@ final class LogSizes {
   private LogSizes() {}
 
   /**
-   * The size of the log: an eighth of the volume, from 512 MiB to 8 GiB. An existing log device
-   * keeps its size.
+   * Sizes the log: by default an eighth of the volume, between 512 MiB and 8 GiB. An existing log
+   * device keeps its size.
    *
    * @throws RefusedException {@code bad-input}
    */
@@ -45,9 +45,9 @@ final class LogSizes {
     long tail = wanted.tailBytes().orElse(Math.clamp(eighth, TAIL_BYTES_MIN, TAIL_BYTES));
     if (tail % MIB != 0 || tail < TAIL_BYTES_MIN || tail > TAIL_BYTES_MAX) {
       throw refused(
-          "a tail is whole MiB from 8 MiB to 1 GiB",
+          "the tail size must be a whole number of MiB, from 8 MiB to 1 GiB",
           "%d bytes".formatted(tail),
-          "give another --tail-size, such as 64M");
+          "specify a different --tail-size, such as 64M");
     }
     long least = TAILS * tail + MIB;
     long usual =

@@ -19,12 +19,12 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Chooses archives so that one accident does not destroy all copies of a volume, and finds volumes
- * for which it would (rule R7).
+ * Chooses archives so that a single failure cannot destroy all copies of a volume, and finds
+ * volumes that lack this protection (rule R7).
  *
- * <p>Two archives are apart if they are on different nodes, or if a label such as {@code rack} has
- * different values. Racks of the same name in two datacenters are different racks. An archive
- * without the label may be anywhere, so it is never apart from another one.
+ * <p>Two archives count as apart if they are on different hosts or have different values for a
+ * label such as {@code rack}. Racks with the same name in two datacenters are different racks. An
+ * archive without the label may be anywhere, so it never counts as apart from any other archive.
  */
 public final class Placement {
   /** For a group whose archives are not known. */
@@ -36,22 +36,20 @@ public final class Placement {
   private final List<ServerRecord> archives;
   private final List<ServerRecord> storages;
   private final Map<String, ProtectionRecord> volumes;
-  private final Set<String> away;
+  private final Set<String> unreachable;
 
-  /**
-   * The number of copies at each archive. Counted once, because a diagnosis asks for each volume.
-   */
+  /** Number of copies per archive, cached because a diagnosis needs it for every volume. */
   private final Map<String, Integer> counts = new HashMap<>();
 
   private Placement(
       List<ServerRecord> archives,
       List<ServerRecord> storages,
       Map<String, ProtectionRecord> volumes,
-      Set<String> away) {
+      Set<String> unreachable) {
     this.archives = archives;
     this.storages = storages;
     this.volumes = volumes;
-    this.away = away;
+    this.unreachable = unreachable;
     for (ProtectionRecord record : volumes.values())
       for (String archive : record.copies()) counts.merge(archive, 1, Integer::sum);
   }
@@ -62,21 +60,20 @@ public final class Placement {
         servers.all(Role.ARCHIVE), servers.all(Role.STORAGE), view.volumes(), Set.of());
   }
 
-  /** The same placement, but without these archives, which do not answer now. */
   Placement without(Set<String> notAnswering) {
     return new Placement(archives, storages, volumes, notAnswering);
   }
 
   /**
-   * The archives for the copies of a new volume, the primary one first.
+   * The archives for the copies of a new volume, primary first.
    *
-   * <p>If there is a choice, it prefers archives that answer, then those on another node, then
-   * those in another rack, then the one with the fewest volumes. The primary one is in the
-   * datacenter of the storage, if possible, because backups and restores use it.
+   * <p>The criteria, in order: reachable, on another host, in another rack, fewest volumes. If
+   * possible, the primary is in the storage server's datacenter, because backups and restores use
+   * the primary.
    *
-   * @param storage of the volume
-   * @param named archives that the user chose; they get copies in any case
-   * @param apart {@code node} or a label: all copies must differ in it
+   * @param storage the volume's storage server
+   * @param named archives that the user chose; they always get copies
+   * @param apart {@code node}, or a label whose value must differ for each copy
    * @throws RefusedException {@code too-few-archives}, which names what is missing
    */
   List<ServerRecord> choose(
@@ -91,7 +88,7 @@ public final class Placement {
         existing.size() == copies
             && existing.subList(0, named.size()).equals(named)
             && areApart(existing, apart);
-    if (isAsWanted) return existing; // An interrupted run has chosen them.
+    if (isAsWanted) return existing; // Already chosen by an interrupted run.
     if (archives.size() < copies) throw tooFew(copies);
     List<ServerRecord> chosen = new ArrayList<>(named);
     Map<String, Integer> used = volumesAtEach(volume);
@@ -102,7 +99,7 @@ public final class Placement {
           archives.stream()
               .filter(archive -> !chosen.contains(archive) && mayJoin(archive, chosen, apart))
               .min(
-                  Comparator.comparing((ServerRecord one) -> away.contains(one.name()))
+                  Comparator.comparing((ServerRecord one) -> unreachable.contains(one.name()))
                       .thenComparing(one -> isBeside(one, near, ServerRecord.NODE))
                       .thenComparing(one -> isBeside(one, near, RACK))
                       .thenComparing(one -> used.getOrDefault(one.name(), 0)))
@@ -146,7 +143,6 @@ public final class Placement {
     return true;
   }
 
-  /** Whether they are known to be in different places. */
   private static boolean isApart(ServerRecord one, ServerRecord other, String label) {
     if (!areKnown(one, other, label)) return false;
     return !one.place(label).equals(other.place(label))
@@ -159,29 +155,30 @@ public final class Placement {
     return one.place(label).isPresent() && other.place(label).isPresent();
   }
 
-  /** Whether one of the others is known to be in the same place. */
+  /** Whether {@code one} is known to share a location with any of the other servers. */
   private static boolean isBeside(ServerRecord one, List<ServerRecord> others, String label) {
     return others.stream()
         .anyMatch(other -> areKnown(one, other, label) && !isApart(one, other, label));
   }
 
   /**
-   * A warning that one accident would destroy all copies of a volume.
+   * A warning that a single failure could destroy all copies of a volume.
    *
-   * @param better an archive in another place
-   * @param continuous whether that archive should get the log, too
+   * @param better an archive in another location
+   * @param continuous whether that archive should also receive the log
    */
   public record Together(String words, String better, boolean continuous) {}
 
   /**
-   * Warns if one accident would destroy all copies of a volume, and names an archive that helps.
+   * Warns if a single failure could destroy all copies of a volume, and suggests another archive.
    *
-   * <p>There is a warning only if an archive on another node, or in another rack, exists. So there
-   * is none for a group on one machine, or with all archives in one rack: no command would help
-   * there. Copies in one datacenter cause no warning, because many administrators want that. Three
-   * copies in two racks cause none either, because no single rack has all of them.
+   * <p>Warns only if an archive exists on another host or in another rack. A group on one host, or
+   * with all archives in one rack, gets no warning, because no command would help. There is no
+   * warning for copies in one datacenter, which is often intended, or for three copies in two
+   * racks, since no single rack holds all of them.
    *
-   * <p>A single copy causes a warning if it is lost together with the volume itself.
+   * <p>A volume with one copy gets a warning if one failure could destroy both that copy and the
+   * source.
    */
   public Optional<Together> together(ProtectionRecord record) {
     List<ServerRecord> copies = known(record.copies());
@@ -221,7 +218,7 @@ public final class Placement {
         .map(better ->
             together(
                 record,
-                "its only copy is on the host of the volume, %s: %s"
+                "its only copy is on the same host as the volume (%s): %s"
                     .formatted(copy.node(), copy.name()),
                 better,
                 ServerRecord.NODE));
@@ -253,14 +250,14 @@ public final class Placement {
         Refusal.of(
                 RefusalCode.TOO_FEW_ARCHIVES,
                 "%d copies need %d archives".formatted(copies, copies))
-            .found(archives.isEmpty() ? "no archives" : "archives of the group: " + names(archives))
+            .found(archives.isEmpty() ? "no archives" : "archives in the group: " + names(archives))
             .next(
-                "add archives with 'backstay up --archives %d', or ask for fewer copies"
+                "add archives with 'backstay up --archives %d', or request fewer copies"
                     .formatted(copies)));
   }
 
   /**
-   * @param among archives that the user named, or all
+   * @param among the archives that the user named, or else all archives
    */
   private static RefusedException tooNear(int copies, List<ServerRecord> among, String label) {
     List<ServerRecord> nowhere =
@@ -268,15 +265,16 @@ public final class Placement {
     String set = "backstay server set %s --label " + label + "=NAME";
     String next =
         label.equals(ServerRecord.NODE)
-            ? "add an archive on another machine, or leave out --spread"
+            ? "add an archive on another host, or omit --spread"
             : nowhere.isEmpty()
                 ? "add an archive in another %s, or correct the labels: %s"
                     .formatted(label, set.formatted(among.getLast().name()))
-                : "say where each archive is: " + set.formatted(nowhere.getFirst().name());
+                : "label each archive with its location: "
+                    + set.formatted(nowhere.getFirst().name());
     return new RefusedException(
         Refusal.of(
                 RefusalCode.TOO_FEW_ARCHIVES,
-                "%d copies need archives %s %d %ss"
+                "%d copies require archives %s %d different %ss"
                     .formatted(copies, preposition(label), copies, label))
             .found(places(among, nowhere, label))
             .next(next));

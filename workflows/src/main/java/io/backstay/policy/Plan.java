@@ -9,13 +9,13 @@ import java.util.Locale;
 
 /** The decisions for one run, recorded in its history (rule F1). */
 public interface Plan {
-  /** Increased when a decision is made in another way than before. */
+  /** Incremented whenever the decision logic changes. */
   int POLICY_VERSION = 2;
 
   /**
    * @param policy {@link #POLICY_VERSION} of the worker that decided
-   * @param searchable whether the search attributes are registered, so that a run may set them: an
-   *     unregistered one would make it hang (rule F3)
+   * @param searchable whether the search attributes are registered, so that a run may set them:
+   *     setting an unregistered attribute would hang the run (rule F3)
    */
   record Head(int policy, boolean searchable) {
     public static Head now(boolean searchable) {
@@ -31,19 +31,19 @@ public interface Plan {
 
   String volume();
 
-  /** The server by which the run can be found in searches. */
+  /** The server name under which the run appears in searches. */
   String server();
 
-  /** One line for people. */
+  /** A human-readable one-line summary. */
   String words();
 
-  /** The refusal for a volume whose 'volume add' was interrupted before it reached that server. */
+  /** The refusal used when 'volume add' was interrupted before it reached the given server. */
   static RefusedException notAdded(String server, String attempted) {
     return new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "adding the volume was not completed")
+        Refusal.of(RefusalCode.WRONG_STATE, "the volume was not fully added")
             .attempted(attempted)
-            .found(server + " does not know it")
-            .next("repeat its 'backstay volume add', or run 'backstay volume clear'"));
+            .found(server + " has no such volume")
+            .next("rerun the 'backstay volume add' command, or run 'backstay volume clear'"));
   }
 
   static String bytes(long bytes) {
@@ -57,7 +57,7 @@ public interface Plan {
     return unit == 0 ? bytes + " bytes" : String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
   }
 
-  /** Such as "12.5s", "1h30m", "7d": the format of --max-gap. */
+  /** Formats a duration for --max-gap, such as "12.5s", "1h30m" or "7d". */
   static String span(Duration duration) {
     boolean wholeDays = duration.equals(Duration.ofDays(duration.toDays()));
     if (wholeDays && duration.isPositive()) return duration.toDays() + "d";

@@ -17,13 +17,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Selects the point that a user asked for (rule M4). If there is no exact match, it refuses and
- * names the points before and after.
+ * Selects the point that a user asked for (rule M4). If there is no exact match, the refusal lists
+ * the neighboring points.
  */
 public final class PointChoice {
   /**
-   * The default gap for a plain volume. It has no cuts, so it is not known what was written between
-   * its points. A person has to allow a larger gap.
+   * The default maximum gap for a plain volume. Such a volume has no cuts, so the writes between
+   * its points are unknown. The user must explicitly allow a larger gap.
    */
   private static final Duration MAX_GAP = Duration.ofSeconds(2L * LogPlan.CUT_SECONDS);
 
@@ -32,7 +32,7 @@ public final class PointChoice {
 
   private PointChoice() {}
 
-  /** How much older than the requested time a point may be by default. */
+  /** The default limit on the gap between a point and the requested time. */
   public static Duration maxGap(ProtectionRecord record) {
     return record.log().map(log -> log.cutInterval().multipliedBy(2)).orElse(MAX_GAP);
   }
@@ -44,9 +44,10 @@ public final class PointChoice {
     record Gid(long gid) implements Wanted {}
 
     /**
-     * The volume as it was at a time.
+     * The volume as it was at a given time.
      *
-     * @param maxGap how much older the point may be if writes since then are possible
+     * @param maxGap maximum gap between the point and {@code time}, unless the gap is known to
+     *     contain no writes
      */
     record At(Instant time, Duration maxGap) implements Wanted {}
 
@@ -59,7 +60,7 @@ public final class PointChoice {
   }
 
   /**
-   * Selects the point at an archive, which sends only those that the choice needs (rule G1).
+   * Selects the point at an archive, fetching only the points needed for the choice (rule G1).
    *
    * @throws RefusedException {@code point-not-reachable}
    */
@@ -75,7 +76,7 @@ public final class PointChoice {
           case Wanted.At at -> ListPoints.around(volume, at.time());
         };
     List<Point> points = new ArrayList<>(archive.of(likely));
-    // The other points are those that a refusal names.
+    // Also fetch the points that a refusal would list.
     if (wanted instanceof Wanted.Gid(long gid) && points.stream().noneMatch(it -> it.gid() == gid))
       points.addAll(archive.of(new ListPoints(volume, gid, 0)));
     if (wanted instanceof Wanted.Label && points.isEmpty()) {
@@ -96,7 +97,7 @@ public final class PointChoice {
         points.stream().filter(Point::clean).sorted(Comparator.comparingLong(Point::gid)).toList();
     if (clean.isEmpty()) {
       throw refused("%s has no restorable point yet".formatted(volume), "")
-          .get("backstay backup full " + volume + " makes the first one");
+          .get("backstay backup full " + volume + " creates the first one");
     }
     return switch (wanted) {
       case Wanted.Newest _ -> ChosenPoint.exactly(clean.getLast());
@@ -127,7 +128,6 @@ public final class PointChoice {
         .get("backstay point list %s --snapshots".formatted(volume));
   }
 
-  /** The labels of the newest points that have one, the newest first. */
   private static String labels(List<Point> points) {
     String newest =
         points.reversed().stream()
@@ -135,7 +135,7 @@ public final class PointChoice {
             .limit(LABELS_TOLD_MAX)
             .map(point -> "'%s' is gid %d".formatted(point.label().get(), point.gid()))
             .collect(Collectors.joining(", "));
-    return newest.isEmpty() ? "no point with a label" : newest;
+    return newest.isEmpty() ? "no labelled points" : newest;
   }
 
   private static ChosenPoint byTime(String volume, List<Point> points, Wanted.At at)
@@ -151,7 +151,7 @@ public final class PointChoice {
     List<Point> inQuestion = later.stream().filter(p -> !p.earliest().isAfter(at.time())).toList();
     if (!inQuestion.isEmpty()) throw inQuestion(volume, at.time(), before, inQuestion);
     throw refused(
-            "%s has no point at %s, nor in the %s before"
+            "%s has no point at %s or in the preceding %s"
                 .formatted(volume, at.time(), Plan.span(at.maxGap())),
             neighbours(before, later.stream().findFirst()))
         .get(instead(before, later));
@@ -160,17 +160,17 @@ public final class PointChoice {
   /** If there is no earlier point, a larger gap does not help. */
   private static String instead(Optional<Point> before, List<Point> later) {
     if (before.isEmpty())
-      return "use the first point: --gid %d instead of --at".formatted(later.getFirst().gid());
+      return "to use the earliest point, specify --gid %d instead of --at"
+          .formatted(later.getFirst().gid());
     return later.isEmpty()
-        ? "leave out --at for the newest point, gid %d; or allow a larger gap with --max-gap"
+        ? "omit --at to use the newest point (gid %d), or allow a larger gap with --max-gap"
             .formatted(before.get().gid())
         : "choose one of these points with --gid, or allow a larger gap with --max-gap";
   }
 
   /**
-   * The error if the storage's clock was changed around that time, so that several points are
-   * possible. It suggests the first and the last one: these are right if the old or the new clock
-   * time was meant.
+   * The error for a requested time that matches several points because the storage server's clock
+   * was changed. Suggests the first match (old clock) and the last match (new clock).
    */
   private static RefusedException inQuestion(
       String volume, Instant asked, Optional<Point> before, List<Point> later) {
@@ -183,13 +183,15 @@ public final class PointChoice {
             .map(point -> "'backstay export %s --gid %d'".formatted(volume, point.gid()))
             .collect(Collectors.joining(" or "));
     return refused(
-            "%s may have been different at %s: the clock of its storage was set around then"
+            "the state of %s at %s is uncertain: the storage server's clock was changed around that time"
                 .formatted(volume, asked),
-            few ? found : "%s, or one of %d between".formatted(found, all.size() - 2))
-        .get("check with %s which point you want, and give --gid instead of --at".formatted(look));
+            few ? found : "%s, or one of the %d points in between".formatted(found, all.size() - 2))
+        .get(
+            "use %s to check which point you want, then specify --gid instead of --at"
+                .formatted(look));
   }
 
-  /** Empty if there may have been writes for longer than allowed. */
+  /** Empty if the gap exceeds the allowed maximum and may contain writes. */
   private static Optional<ChosenPoint.Gap> gap(Point before, Wanted.At at) {
     Duration length = Duration.between(before.time(), at.time());
     if (before.isSurelyAt(at.time()))

@@ -31,7 +31,7 @@ public record PointPlan(
 
   @Override
   public String words() {
-    return "gid %d of %s%s, %s, at %s"
+    return "gid %d of %s%s, %s, on %s"
         .formatted(gid, volume, ChosenPoint.words(gap), Plan.bytes(sizeBytes), archive);
   }
 }

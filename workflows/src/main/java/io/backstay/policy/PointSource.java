@@ -8,10 +8,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The archive whose newest point is restored. Each archive can lack points that another one has.
+ * The archive whose newest point is restored. Not all archives have the same points.
  *
- * @param newer a newer point at another archive, if the user named this one
- * @param away the primary archive, if it does not answer. It may have a newer point
+ * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
+ * @param away the primary archive, if it is unreachable and so may have a newer point
  */
 public record PointSource(String archive, Optional<Newer> newer, Optional<String> away) {
   /** A newer point at another archive. */
@@ -23,26 +23,26 @@ public record PointSource(String archive, Optional<Newer> newer, Optional<String
   }
 
   /**
-   * @param first the preferred archive: the primary one, or the one that the user named
-   * @param points some of the newest points of each archive that answered
+   * @param first the preferred archive: the primary, or the one that the user named
+   * @param points some of the newest points of each archive that responded
    */
   public static PointSource newest(String first, boolean isNamed, Map<String, List<Point>> points) {
     long here = newest(points.getOrDefault(first, List.of())).map(Point::gid).orElse(-1L);
     Optional<Newer> newer =
         points.entrySet().stream()
-            .flatMap(its -> newest(its.getValue()).map(it -> newer(its.getKey(), it)).stream())
+            .flatMap(each -> newest(each.getValue()).map(it -> newer(each.getKey(), it)).stream())
             .filter(it -> it.gid() > here)
             .max(Comparator.comparingLong(Newer::gid).thenComparing(Newer::archive));
-    boolean isAway = !points.containsKey(first);
+    boolean isUnreachable = !points.containsKey(first);
     if (isNamed || newer.isEmpty())
-      return new PointSource(first, newer.filter(_ -> !isAway), Optional.empty());
+      return new PointSource(first, newer.filter(_ -> !isUnreachable), Optional.empty());
     return new PointSource(
-        newer.get().archive(), Optional.empty(), Optional.of(first).filter(_ -> isAway));
+        newer.get().archive(), Optional.empty(), Optional.of(first).filter(_ -> isUnreachable));
   }
 
   /**
    * The archive for a restore that replaces existing data. This is the primary archive even if it
-   * does not answer now, because an older point must not replace newer data.
+   * is currently unreachable, because an older point must not replace newer data.
    */
   public String awaited() {
     return away.orElse(archive);

@@ -10,18 +10,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The storages on the machines of a dqlite cluster (rule P22). */
+/** The storage servers on the hosts of a dqlite cluster (rule P22). */
 public record RaftPlan(Head head, String volume, List<DqlitePlace> places) implements Plan {
   /**
-   * A directory, as the user named it.
+   * A directory, as specified by the user.
    *
-   * @param address of its node in the cluster; null if not given
-   * @param node machine; empty if the group has only one
+   * @param address cluster address of the node that owns the directory; null if not given
+   * @param node the directory's host; empty if the group has only one host
    */
   public record Wanted(String address, Optional<String> node, String path) {}
 
   /**
-   * @throws RefusedException if a machine has no storage
+   * @throws RefusedException if a host has no storage server
    */
   public static RaftPlan choose(Head head, CatalogView view, String cluster, List<Wanted> wanted)
       throws RefusedException {

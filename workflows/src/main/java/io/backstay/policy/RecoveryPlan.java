@@ -9,16 +9,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The next step until all copies of a volume are fine (rule P6). It is decided anew after each
- * step, so the next recovery can continue an interrupted one.
+ * The next step towards making all copies of a volume healthy (rule P6). It is recomputed after
+ * each step, so a new run can resume an interrupted recovery.
  *
- * @param server that the step is about; empty for {@link Step#NOTHING}
- * @param finding the problem in a sentence; empty if there is none
- * @param run workflow type of {@link Step#RUN} and {@link Step#ASK}; empty if none is needed
- * @param doing the run in words, such as "hash backup of vol0"; empty if none is needed
- * @param input of the run, as JSON
- * @param loses data that are gone afterwards, in words; empty if there are none
- * @param provenBy archives that are fine and get the log; at the end, they prove that the backup
+ * @param server the server that the step concerns; empty for {@link Step#NOTHING}
+ * @param finding one sentence describing the problem; empty if none
+ * @param run workflow type for {@link Step#RUN} and {@link Step#ASK}; empty if none is needed
+ * @param doing description of the run, such as "hash backup of vol0"; empty if none is needed
+ * @param input the run's input as JSON
+ * @param loses describes the data that will be lost; empty if none
+ * @param provenBy healthy archives that receive the log; used at the end to prove that the backup
  *     works again
  * @param left remaining problems that do not affect the protection of this volume
  */
@@ -41,21 +41,18 @@ public record RecoveryPlan(
   public enum Step {
     NOTHING,
     /**
-     * Nothing is wrong if changes that are on their way to an archive arrive there. They are lost
-     * if only a lost proxy had them.
+     * Wait to see whether changes in transit reach the archive. If they do, nothing is wrong. If
+     * they existed only on a lost proxy, they are lost.
      */
     SETTLE,
-    /** Wait for a server that is away, because it would allow the best remedy (rule P7). */
+    /** Wait for an unreachable server, because the best remedy needs it (rule P7). */
     WAIT,
-    /**
-     * Wait for a proxy that is sending the newest changes to an archive, because a restore needs
-     * them.
-     */
+    /** Wait while a proxy sends the newest changes to an archive, because a restore needs them. */
     RECEIVE,
-    /** The missing data are still at the storage or at a proxy, which have to send them again. */
+    /** The storage server or a proxy still has the missing data and must resend it. */
     SEND_AGAIN,
     RUN,
-    /** Ask a person to accept a loss first (rule P10). */
+    /** Ask an operator to accept a loss first (rule P10). */
     ASK,
     /** There is no copy from which the volume could be recovered. */
     GIVE_UP
@@ -73,26 +70,26 @@ public record RecoveryPlan(
   }
 
   /**
-   * The key of a question. The same situation always gives the same key, and another situation
-   * gives another one: an approval is valid only for the question that it answers (rule P10).
+   * Identifies a question. The key changes whenever the situation changes, which invalidates
+   * earlier approvals (rule P10).
    */
   public String key() {
     return Cbor.hash(Map.of("step", step, "run", run, "input", new TreeMap<>(input)))
         .substring(0, KEY_CHARACTERS);
   }
 
-  /** Whether both plans do the same to the same server. */
+  /** Whether both plans perform the same step on the same server. */
   public boolean isSameStepAs(RecoveryPlan other) {
     return server.equals(other.server) && key().equals(other.key());
   }
 
-  /** The reason why the recovery ends before the volume is protected again. */
+  /** The refusal for a recovery that stops before the volume is protected again. */
   public Refusal unsolved() {
     String next =
         switch (step) {
           case WAIT ->
-              "start %s ('backstay doctor' says how), then repeat the command".formatted(server);
-          case ASK -> "backstay recover run %s asks again".formatted(volume());
+              "start %s ('backstay doctor' shows how), then rerun the command".formatted(server);
+          case ASK -> "to be asked again: backstay recover run %s".formatted(volume());
           case NOTHING, SETTLE, RECEIVE, SEND_AGAIN, RUN, GIVE_UP -> "backstay doctor " + volume();
         };
     return Refusal.of(RefusalCode.WRONG_STATE, volume() + " could not be recovered")
@@ -106,9 +103,9 @@ public record RecoveryPlan(
     return switch (step) {
       case NOTHING -> "nothing is wrong with %s".formatted(volume());
       case WAIT -> "wait for %s, because %s".formatted(server, finding);
-      case SETTLE -> "wait for the newest changes at " + server;
+      case SETTLE -> "wait for the newest changes to reach " + server;
       case RECEIVE ->
-          "wait for the newest changes, which a proxy sends to %s now, because %s"
+          "wait for a proxy to finish sending the newest changes to %s, because %s"
               .formatted(server, finding);
       case SEND_AGAIN -> "send again, because " + finding;
       case RUN -> "%s, because %s".formatted(doing, finding);

@@ -15,10 +15,10 @@ import java.util.Optional;
 /**
  * The source and the destination archive of a replication.
  *
- * @param record that names both archives
+ * @param record a record that names both archives
  * @param known whether both archives already have this record
- * @param there whether the other archive knows the volume, perhaps with an older record
- * @param isRefill whether the other archive is in the record already; null means no
+ * @param there whether the destination knows the volume, perhaps with an older record
+ * @param isRefill whether the record already lists the destination; null means false
  */
 public record ReplicatePlan(
     Head head,
@@ -32,17 +32,16 @@ public record ReplicatePlan(
     implements Plan {
 
   /**
-   * The servers that need the record, besides the other archive. A refill does not change it, so it
-   * works without the storage, which may be lost too.
+   * The servers other than the destination that need the record. A refill leaves the record
+   * unchanged, so it works even if the storage server is lost too.
    */
   public List<String> told() {
     return Boolean.TRUE.equals(isRefill) ? List.of(archive) : List.of(archive, record.storage());
   }
 
   /**
-   * @param from one of the volume's archives; empty for its primary one
-   * @param facts the servers' answers about the volume, by their names; servers that do not know it
-   *     are missing
+   * @param from one of the volume's archives; empty for its primary archive
+   * @param facts the volume's facts by server name; servers that do not know the volume are omitted
    * @throws RefusedException {@code bad-input}, {@code unknown-server}, or {@code already-exists}
    *     if the destination is the primary archive
    */
@@ -56,27 +55,27 @@ public record ReplicatePlan(
       Map<String, Reply.VolumeFacts> facts)
       throws RefusedException {
     String source = ArchiveChoice.of(view, record, from).name();
-    // The archive with the only copy must not become the destination, for example because of a
-    // schedule.
+    // A schedule might ask to replicate to the archive that has the only copy. Refuse that.
     if (source.equals(to) && record.copies().size() == 1)
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.WRONG_STATE,
                   "%s has the only copy of %s".formatted(to, record.volume()))
               .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
-              .next("name another archive with --to; backstay status shows them"));
+              .next("specify a different archive with --to; 'backstay status' lists the archives"));
     if (source.equals(to))
       throw new RefusedException(
           Refusal.of(
                   from.isPresent() ? RefusalCode.BAD_INPUT : RefusalCode.ALREADY_EXISTS,
                   from.isPresent()
-                      ? "--archive and --to name the same archive"
+                      ? "--archive and --to specify the same archive"
                       : "%s is already the primary archive of %s".formatted(to, record.volume()))
               .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
-              .next("name another archive with --to; backstay status shows them"));
+              .next("specify a different archive with --to; 'backstay status' lists the archives"));
     ProtectionRecord next = record.copies().contains(to) ? record : record.withReplica(to);
-    // The other archive gets newer records together with the data. If its record is older than the
-    // volume's first one, its data belong to an earlier volume with the same name (rule R0).
+    // The destination receives newer records along with the data. If the destination's record
+    // predates this volume, the data there belongs to an earlier volume with the same name (rule
+    // R0).
     boolean there =
         facts.containsKey(to) && facts.get(to).recordVersion() >= record.born().orElse(0L);
     boolean known = there && isUnder(next, facts.get(source));
@@ -85,19 +84,23 @@ public record ReplicatePlan(
   }
 
   /**
-   * The archive with that name.
+   * Looks up the destination archive.
    *
-   * @param seedNode node of the seed file that the archive has to read
-   * @throws RefusedException {@code unknown-server}, or {@code bad-input} if it is on another node
+   * @param seedNode host of the seed file
+   * @throws RefusedException {@code unknown-server}, or {@code bad-input} if the archive is not on
+   *     that host
    */
   public static ServerRecord target(CatalogView view, String name, Optional<String> seedNode)
       throws RefusedException {
     ServerRecord archive = new GroupServers(view).named(name, Role.ARCHIVE);
     if (seedNode.isEmpty() || seedNode.get().equals(archive.node())) return archive;
     throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "a seed must be on the node of the archive that gets it")
-            .found("%s is on node %s".formatted(name, archive.node()))
-            .next("copy the file there: --seed %s:/path".formatted(archive.node())));
+        Refusal.of(
+                RefusalCode.BAD_INPUT,
+                "the seed file must be on the same host as the receiving archive")
+            .found("%s is on host %s".formatted(name, archive.node()))
+            .next(
+                "copy the file to that host, then use --seed %s:/path".formatted(archive.node())));
   }
 
   private static boolean isUnder(ProtectionRecord record, Reply.VolumeFacts facts) {

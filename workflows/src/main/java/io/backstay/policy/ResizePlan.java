@@ -17,19 +17,20 @@ import java.util.stream.Stream;
 
 /**
  * The new record of a volume, and the servers that must apply it, in order. Archives come first, so
- * that they never receive an image that is larger than they expect; then the standbys (rule R8) and
- * the storage (rule L9). If the resize is interrupted, the archives would accept larger images than
- * they get. This does no harm: the next run completes it, or sets them back to the size of the
- * storage.
+ * that they never receive a larger image than they expect; then the standbys (rule R8) and the
+ * storage server (rule L9). An interrupted resize leaves the archives with a larger size than the
+ * volume. This is harmless: the next run completes the resize, or rolls the archives back to the
+ * actual size.
  *
- * @param record with the new size
- * @param formerBytes former size at the storage, which is the size that clients saw
- * @param servers that do not use it yet; empty if the volume has that size everywhere
+ * @param record the record with the new size
+ * @param formerBytes previous size, as seen by clients
+ * @param servers servers that do not use the new record yet; empty if the volume already has the
+ *     new size everywhere
  */
 public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, List<String> servers)
     implements Plan {
 
-  /** States in which a storage can enlarge a volume. */
+  /** States in which a storage server can enlarge a volume. */
   private static final List<String> READY = List.of("READY", "SYNC_READY", "TARGET");
 
   public ResizePlan {
@@ -37,12 +38,11 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
   }
 
   /**
-   * The present state.
+   * The current state.
    *
    * @param given the volume's device, if the user provided it; empty for a file that the storage
-   *     created, because that grows with the volume
-   * @param at the servers' answers about the volume, by server; servers that do not know it are
-   *     missing
+   *     server created, because such a file grows with the volume
+   * @param at the volume's facts by server; servers that do not know the volume are omitted
    */
   public record Found(Optional<DeviceFacts> given, Map<String, Reply.VolumeFacts> at) {}
 
@@ -72,13 +72,12 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
   }
 
   /**
-   * A plain volume has the size of its source. If that is a file, such as the disk image of a
-   * virtual machine, it may have grown since the last backup. Then this returns a plan to enlarge
-   * the volume. Replicas get the new size together with the replicated backup.
+   * Plans to enlarge a plain volume whose source file, such as a VM disk image, has grown since the
+   * last backup. Replicas get the new size together with the replicated backup.
    *
-   * @param servers that take part in the backup: the archive, then the storage
+   * @param servers servers that take part in the backup: the archive, then the storage server
    * @param source the file or device at the path of the source
-   * @return empty if the size is right, or if a person has to check the source
+   * @return empty if the size is unchanged, or if an operator has to check the source
    */
   public static Optional<ResizePlan> following(
       Head head,
@@ -112,7 +111,7 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.BAD_INPUT,
-                "the size of a logged volume is a multiple of " + LogLayout.LOG_BLOCK)
+                "the size of a logged volume must be a multiple of " + LogLayout.LOG_BLOCK)
             .attempted(new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted())
             .found("%d bytes".formatted(sizeBytes))
             .next(
@@ -128,7 +127,7 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
         server, new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted());
   }
 
-  /** Checked before the archives are told, because a volume can only grow while it is served. */
+  /** A volume can grow only while it is served. Checked before the archives are notified. */
   private static void requireServed(
       ProtectionRecord record, Reply.VolumeFacts source, SizeChange change)
       throws RefusedException {
@@ -137,11 +136,11 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
     boolean opening =
         READY.contains(source.state())
             && source.troubles().stream()
-                .allMatch(its -> its.kind() == ReportedProblem.Kind.OPENING);
+                .allMatch(problem -> problem.kind() == ReportedProblem.Kind.OPENING);
     throw new RefusedException(
         Refusal.of(
                 opening ? RefusalCode.STARTING : RefusalCode.WRONG_STATE,
-                "the volume is not served")
+                "the volume is not being served")
             .attempted(change.attempted())
             .found(
                 "state %s, %s"
@@ -168,7 +167,7 @@ public record ResizePlan(Head head, ProtectionRecord record, long formerBytes, L
   public String words() {
     return servers.isEmpty()
         ? "%s has %s already".formatted(volume(), Plan.bytes(formerBytes))
-        : "resize %s from %s to %s at %s"
+        : "resize %s from %s to %s on %s"
             .formatted(
                 volume(),
                 Plan.bytes(formerBytes),

@@ -14,10 +14,11 @@ import java.util.Optional;
 /**
  * The point and the archive for a restore, and the server that writes the target (rules M4, K6).
  *
- * @param receiver the storage that writes; empty if the archive writes itself
- * @param gap present if a time was requested; missing in plans of policy 1
- * @param newer a newer point at another archive, if the user named this one
- * @param away the primary archive, if it does not answer and may have a later point
+ * @param receiver the storage server that writes the target; empty if the archive writes the target
+ *     directly
+ * @param gap present if a time was requested; absent in plans of policy version 1
+ * @param newer a newer point at another archive, if the user explicitly chose {@code archive}
+ * @param away the primary archive, if it is unreachable and may have a later point
  */
 public record RestorePlan(
     Head head,
@@ -36,8 +37,8 @@ public record RestorePlan(
     implements Plan {
 
   /**
-   * @param from one of the volume's archives, which has the point
-   * @param node node of the path; empty for the only node
+   * @param from the archive that has the point
+   * @param node host of the path; empty if there is only one host
    * @throws RefusedException {@code bad-input} or {@code unknown-server}
    */
   public static RestorePlan choose(
@@ -69,7 +70,8 @@ public record RestorePlan(
         Optional.empty());
   }
 
-  public RestorePlan with(Optional<PointSource.Newer> elsewhere, Optional<String> primaryAway) {
+  public RestorePlan with(
+      Optional<PointSource.Newer> elsewhere, Optional<String> unreachablePrimary) {
     return new RestorePlan(
         head,
         volume,
@@ -83,20 +85,20 @@ public record RestorePlan(
         bytesPerSecondMax,
         gap,
         elsewhere,
-        primaryAway);
+        unreachablePrimary);
   }
 
   /**
-   * The node of a target.
+   * The host of a target.
    *
-   * @param name name of the node; empty for the only node
+   * @param name name of the host; empty if there is only one
    * @throws RefusedException {@code bad-input} or {@code unknown-server}
    */
   public static String node(CatalogView view, Optional<String> name) throws RefusedException {
     return new GroupServers(view).node(name);
   }
 
-  /** The archive writes on its own node. On other nodes, a storage does (rule K6). */
+  /** The archive writes local targets; a storage server writes those on other hosts (rule K6). */
   private static Optional<Work.Receiver> receiver(
       CatalogView view, ServerRecord archive, String node) throws RefusedException {
     if (archive.node().equals(node)) return Optional.empty();
@@ -109,10 +111,11 @@ public record RestorePlan(
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.UNKNOWN_SERVER,
-                "no server can write on node '%s' for archive %s".formatted(node, archive.name()))
-            .found("no storage server on that node")
+                "no server on host '%s' can write data from archive %s"
+                    .formatted(node, archive.name()))
+            .found("no storage server on that host")
             .next(
-                "restore to %s, the host of the archive; or choose an archive on %s with --archive"
+                "restore to the archive's host, %s, or use --archive to choose an archive on %s"
                     .formatted(archive.node(), node)));
   }
 
@@ -134,6 +137,6 @@ public record RestorePlan(
             node,
             path,
             Plan.rate(bytesPerSecondMax),
-            newer.map(its -> "; " + its.words()).orElse(""));
+            newer.map(value -> "; " + value.words()).orElse(""));
   }
 }

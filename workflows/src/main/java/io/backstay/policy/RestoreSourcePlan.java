@@ -6,12 +6,12 @@ import io.backstay.model.WorkResult;
 import java.util.Optional;
 
 /**
- * The point for a restore in place, and its archive (rule P12).
+ * The point for an in-place restore, and its archive (rule P12).
  *
- * @param isNewest whether the storage takes the newest point, after the archive has received all
- *     writes
- * @param gid of the point at the time of planning; with {@code isNewest}, there may be a newer one
- *     later
+ * @param isNewest whether to wait until the archive has received all writes, and then restore the
+ *     newest point
+ * @param gid gid of the point at planning time; with {@code isNewest}, a newer point may be
+ *     restored instead
  * @param signed the record as the catalog signed it
  */
 public record RestoreSourcePlan(
@@ -23,12 +23,12 @@ public record RestoreSourcePlan(
     long gid,
     Optional<Signed> signed)
     implements Plan {
-  /** The parameters of the storage's work. */
+  /** The gid to request from the storage server; empty for the newest point. */
   public Optional<Long> wanted() {
     return isNewest ? Optional.empty() : Optional.of(gid);
   }
 
-  /** The next record, if the volume now has another file or device. */
+  /** The updated record, if the restore changed the volume's file or device. */
   public Optional<ProtectionRecord> recordAfter(WorkResult.SourceRestored done) {
     return done.source().map(source -> record.withSource(record.device(), source));
   }
@@ -45,7 +45,7 @@ public record RestoreSourcePlan(
 
   @Override
   public String words() {
-    return "replace what is in %s at %s:%s by %s from %s"
+    return "replace the contents of %s at %s:%s with %s from %s"
         .formatted(
             volume(),
             record.storage(),

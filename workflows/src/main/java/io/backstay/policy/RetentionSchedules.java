@@ -20,9 +20,10 @@ import java.util.stream.Collectors;
 /**
  * Finds the schedule that applies the retention policy of a copy (rule G4).
  *
- * <p>{@code retain set} adds one <em>automatic</em> schedule per archive. It names no volumes: each
- * run asks the archive which copies are due. So it never needs an update when policies and volumes
- * come and go. A retention schedule that an operator added takes precedence for its volumes.
+ * <p>{@code retain set} adds one <em>automatic</em> schedule per archive. That schedule lists no
+ * volumes; each run asks the archive which copies are due. The schedule therefore needs no update
+ * when policies or volumes change. A retention schedule that an operator added takes precedence for
+ * its volumes.
  *
  * @param schedules all schedules of the group
  */
@@ -30,7 +31,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
   /** The field of {@link ScheduleRecord#with} that marks an automatic schedule. */
   public static final String AUTOMATIC = "automatic";
 
-  /** By name, because Temporal does not accept the offset "Z". */
+  /** Specified by name, because Temporal does not accept the offset "Z". */
   private static final ZoneId UTC = ZoneId.of("UTC");
 
   private static final String RUN = "Retain";
@@ -49,7 +50,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
   }
 
   /**
-   * A new automatic schedule, which runs every day at the present time.
+   * A new automatic schedule, which runs every day at the current time of day.
    *
    * @param all existing schedules, whose names are taken
    */
@@ -63,12 +64,12 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
     return new ScheduleRecord(name, 0, "*", RUN, with, new When.Daily(at, UTC), false, now);
   }
 
-  /** The schedule that applies a policy that is set now, even if it is paused. */
+  /** The schedule, paused or not, that would apply a newly set policy. */
   public Optional<ScheduleRecord> forNewPolicy(ProtectionRecord record, String archive) {
     return chosen(record, archive).or(() -> automatic(archive));
   }
 
-  /** The schedule that applies the present policy of a copy, even if it is paused. */
+  /** The schedule, paused or not, that applies a copy's current policy. */
   public Optional<ScheduleRecord> of(
       ProtectionRecord record, String archive, Reply.RetentionFacts facts) {
     return facts.automaticFrom().isPresent()
@@ -76,7 +77,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
         : chosen(record, archive);
   }
 
-  /** The volumes for a run of an archive's automatic schedule, sorted by name. */
+  /** The volumes that an archive's automatic schedule should process now, sorted by name. */
   public List<String> due(
       String archive, Collection<ProtectionRecord> records, Reply.Volumes there, Instant now) {
     Set<String> due =
@@ -94,9 +95,9 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
   }
 
   /**
-   * The first run of an automatic schedule for a copy; empty for other schedules.
+   * The automatic schedule's first run for a copy; empty for other schedules.
    *
-   * @param from when the copy is due
+   * @param from the time at which the copy becomes due
    */
   public static Optional<Instant> firstRun(ScheduleRecord schedule, Instant from) {
     if (!isAutomatic(schedule) || !(schedule.when() instanceof When.Daily daily))
@@ -112,7 +113,7 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
         .findFirst();
   }
 
-  /** A schedule that an operator added for this copy; a paused one only if there is no other. */
+  /** A schedule that an operator added for this copy, preferably one that is not paused. */
   private Optional<ScheduleRecord> chosen(ProtectionRecord record, String archive) {
     return schedules.stream()
         .filter(one -> !isAutomatic(one))

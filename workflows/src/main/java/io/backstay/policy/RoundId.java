@@ -5,8 +5,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The workflow id of a run for many volumes. A round is such a run that a schedule has started;
- * Temporal appends the time to its id.
+ * The workflow id of a multi-volume run. A run started by a schedule is called a round; Temporal
+ * appends the time to a round's id.
  */
 public record RoundId(String id) {
   private static final String SCHEDULE = "schedule/";
@@ -15,7 +15,7 @@ public record RoundId(String id) {
       Pattern.compile(SCHEDULE + "(.+)-\\d{4}-\\d\\d-\\d\\dT[^/]+");
   private static final Pattern OF_PART = Pattern.compile("(.+)" + PART + "(\\d{1,9})");
 
-  /** The id that a schedule gives to Temporal. */
+  /** The id prefix that a schedule passes to Temporal. */
   public static String prefix(String schedule) {
     return SCHEDULE + schedule;
   }
@@ -27,7 +27,7 @@ public record RoundId(String id) {
     return round.matches() ? Optional.of(round.group(1)) : Optional.empty();
   }
 
-  /** Whether this run continues another one, whose history became long. */
+  /** Whether this run continues an earlier run whose history grew too long. */
   public boolean isPart() {
     return OF_PART.matcher(id).matches();
   }

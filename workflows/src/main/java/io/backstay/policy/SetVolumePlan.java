@@ -18,15 +18,15 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * The record of a volume with its new settings. The storage applies it. Proxies and archives get it
- * from the storage, as soon as they can be reached (rule M3).
+ * The record of a volume with its new settings. The storage server applies the record and forwards
+ * it to proxies and archives as soon as they are reachable (rule M3).
  *
- * @param record with the new settings
- * @param changes to the former record; empty if there are none
- * @param known whether the storage uses the record already
- * @param told if the source moves to another host: the archives and the former storage; null for
- *     none
- * @param isNewThere whether the storage does not know the volume yet; null for false
+ * @param record the record with the new settings
+ * @param changes differences from the previous record; empty if none
+ * @param known whether the storage server already uses the record
+ * @param told servers to notify if the source moves to another host: the archives and the previous
+ *     storage server; null for none
+ * @param isNewThere whether the volume is new to the storage server; null for false
  */
 public record SetVolumePlan(
     Head head,
@@ -44,9 +44,9 @@ public record SetVolumePlan(
   }
 
   /**
-   * The storage that reads a path on that host.
+   * The storage server that reads paths on the given host.
    *
-   * @param node empty for the host of the volume's storage
+   * @param node empty for the volume's current host
    * @throws RefusedException {@code unknown-server}, or {@code unsupported} for a logged volume on
    *     another host
    */
@@ -58,7 +58,7 @@ public record SetVolumePlan(
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.UNSUPPORTED,
-                  "a logged volume moves to another host through a standby")
+                  "a logged volume can move to another host only through a standby")
               .attempted("move %s to %s".formatted(record.volume(), node.get()))
               .next("see: backstay volume standby add --help"));
     return view.servers(Role.STORAGE).stream()
@@ -68,14 +68,15 @@ public record SetVolumePlan(
         .findFirst()
         .orElseThrow(() ->
             new RefusedException(
-                Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no storage on " + node.get())
+                Refusal.of(
+                        RefusalCode.UNKNOWN_SERVER, "there is no storage server on " + node.get())
                     .attempted("move %s to %s".formatted(record.volume(), node.get()))
                     .next("add one: backstay host invite %s --storages 1".formatted(node.get()))));
   }
 
   /**
    * @param record from the catalog
-   * @param source the storage's answer about the volume; empty if it does not know it
+   * @param source the storage server's facts about the volume; empty if the volume is unknown there
    * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
    */
   public static SetVolumePlan choose(
@@ -103,11 +104,11 @@ public record SetVolumePlan(
   }
 
   /**
-   * The same volume, at another path or, if it is a plain one, on another device.
+   * Plans a move of the volume to another path or, for a plain volume, to another device.
    *
-   * @param storage that reads the new path
+   * @param storage the server that reads the new path
    * @param found the file or device at the new path
-   * @param facts about the volume, by server; only of those that answer and know it
+   * @param facts facts from the reachable servers that know the volume, by server
    * @throws RefusedException {@code not-found}, {@code other-source}, {@code source-shorter} or
    *     {@code wrong-state}
    */
@@ -127,30 +128,30 @@ public record SetVolumePlan(
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "there is no such file or device")
               .attempted(attempted)
-              .found("nothing at %s of server %s".formatted(path, storage))
-              .next("give the path of the volume's file or block device"));
+              .found("nothing exists at %s on server %s".formatted(path, storage))
+              .next("specify the path of the volume's file or block device"));
     if (found.facts().sizeBytes() < record.sizeBytes())
       throw new RefusedException(
-          Refusal.of(RefusalCode.SOURCE_SHORTER, "it is shorter than the volume")
+          Refusal.of(RefusalCode.SOURCE_SHORTER, "the device is smaller than the volume")
               .attempted(attempted)
               .found(
-                  "%d bytes, the volume has %d"
+                  "%d bytes, but the volume needs %d"
                       .formatted(found.facts().sizeBytes(), record.sizeBytes()))
-              .next("if it is another volume, add it under another name"));
-    // The storage would refuse it, too, but only after the catalog has the new record.
+              .next("if this is a different volume, add it under a different name"));
+    // Refuse early: the storage server would refuse only after the catalog has stored the record.
     if (record.kind() == VolumeKind.PLAIN && found.user().isPresent())
       throw new RefusedException(
           Refusal.of(RefusalCode.IN_USE, "%s is %s".formatted(path, found.user().get()))
               .attempted(attempted)
               .found("it is " + found.user().get())
-              .next("give the path of the volume's own file or device"));
-    // The writes of clients are only on that device and in its log.
+              .next("specify the path of the volume's own file or device"));
+    // A logged volume cannot change devices: only its device and log have the clients' writes.
     if (record.kind() == VolumeKind.LOGGED && !isSameDevice(record, found))
       throw new RefusedException(
           Refusal.of(RefusalCode.OTHER_SOURCE, "this is not the volume's device")
               .attempted(attempted)
               .found("%s, expected %s".formatted(found.source(), record.source()))
-              .next("attach the volume's own device at this path"));
+              .next("attach the volume's original device at this path"));
     boolean same =
         storage.equals(record.storage())
             && path.equals(record.device())
@@ -164,7 +165,8 @@ public record SetVolumePlan(
       told.add(record.primary());
       told.remove(storage);
     }
-    boolean known = source.filter(its -> its.recordVersion() == next.version()).isPresent();
+    boolean known =
+        source.filter(volumeFacts -> volumeFacts.recordVersion() == next.version()).isPresent();
     return new SetVolumePlan(head, next, changes, known, List.copyOf(told), source.isEmpty());
   }
 
@@ -191,8 +193,8 @@ public record SetVolumePlan(
   public String words() {
     if (changes.isEmpty())
       return known
-          ? "%s has these settings already".formatted(volume())
-          : "%s continues with version %d of its record".formatted(volume(), record.version());
+          ? "%s already has these settings".formatted(volume())
+          : "%s will use version %d of its record".formatted(volume(), record.version());
     return "set %s of %s"
         .formatted(
             changes.stream()

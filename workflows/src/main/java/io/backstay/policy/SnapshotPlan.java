@@ -5,9 +5,9 @@ import io.backstay.model.RefusedException;
 import java.util.List;
 
 /**
- * The storage that takes a snapshot, and the archives that should get it.
+ * The storage server that takes a snapshot, and the archives that should get it.
  *
- * @param archives it is enough if one of them gets it
+ * @param archives the candidates; it is enough if one of them receives the snapshot
  */
 public record SnapshotPlan(Head head, String volume, String storage, List<String> archives)
     implements Plan {
@@ -30,7 +30,7 @@ public record SnapshotPlan(Head head, String volume, String storage, List<String
 
   @Override
   public String words() {
-    return "take a snapshot of %s at %s; it is restorable at %s when the log is there"
+    return "take a snapshot of %s on %s; it becomes restorable from %s once the log arrives there"
         .formatted(volume, storage, String.join(" or ", archives));
   }
 }

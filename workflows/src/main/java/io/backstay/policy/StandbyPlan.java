@@ -14,34 +14,34 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Decides if a second storage serves a volume (rule R8).
+ * A plan to add or remove a volume's standby (rule R8).
  *
- * @param record after the change
- * @param there whether that storage has the volume now
+ * @param record the record after the change
+ * @param there whether the standby server currently has the volume
  */
 public record StandbyPlan(
     Head head, ProtectionRecord record, String storage, boolean there, boolean remove)
     implements Plan {
   /**
-   * Checks that need no answer from the storage.
+   * Performs the checks that do not require contacting the storage server.
    *
    * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code bad-input}
    */
   public static void requireOther(CatalogView view, ProtectionRecord record, String storage)
       throws RefusedException {
-    ArchiveChoice.requireLog(record, "serve at a second storage");
+    ArchiveChoice.requireLog(record, "change the standbys of");
     new GroupServers(view).named(storage, Role.STORAGE);
     if (!storage.equals(record.storage())) return;
-    throw refused(record, storage, "it is the target: its log goes to the archives")
+    throw refused(record, storage, "that server is the target, which sends its log to the archives")
         .get(
             record.standbys().isEmpty()
-                ? "give another storage; backstay status shows them"
-                : "first: backstay target set %s %s"
+                ? "specify a different storage server; 'backstay status' lists them"
+                : "first run: backstay target set %s %s"
                     .formatted(record.volume(), record.standbys().getFirst().storage()));
   }
 
   /**
-   * @param there whether the storage has a volume of that name
+   * @param there whether the server has a volume of that name
    * @param device path for the data
    * @param log path for the log
    * @throws RefusedException {@code bad-input}
@@ -57,7 +57,7 @@ public record StandbyPlan(
     if (record.standby(storage).isPresent())
       return new StandbyPlan(head, record, storage, there, false);
     if (there)
-      throw refused(record, storage, "it has a volume of this name already")
+      throw refused(record, storage, "that server already has a volume with this name")
           .get("backstay volume standby remove %s --on %s".formatted(record.volume(), storage));
     LogPlan plan = record.log().orElseThrow();
     LogPlan own =
@@ -76,7 +76,7 @@ public record StandbyPlan(
         false);
   }
 
-  /** A device that the user provides must exist, and have enough space for the volume. */
+  /** A device that the user provides must exist and be large enough for the volume. */
   public static void requireRoom(ProtectionRecord record, String storage, DeviceFacts device)
       throws RefusedException {
     if (device.kind() != DeviceFacts.Kind.ABSENT && device.sizeBytes() >= record.sizeBytes())
@@ -86,21 +86,24 @@ public record StandbyPlan(
         Refusal.of(
                 absent ? RefusalCode.NOT_FOUND : RefusalCode.SOURCE_SHORTER,
                 absent
-                    ? "there is nothing at %s of %s".formatted(device.path(), storage)
+                    ? "nothing exists at %s on %s".formatted(device.path(), storage)
                     : "the device is smaller than the volume")
             .attempted("serve %s at %s, too".formatted(record.volume(), storage))
-            .found("%d bytes, the volume has %d".formatted(device.sizeBytes(), record.sizeBytes()))
-            .next("give a file or device that is large enough, or leave out --device"));
+            .found(
+                "%d bytes, but the volume needs %d"
+                    .formatted(device.sizeBytes(), record.sizeBytes()))
+            .next("specify a file or device that is large enough, or omit --device"));
   }
 
   /**
-   * @throws RefusedException {@code not-found} if it is not a standby and has no data of the volume
+   * @throws RefusedException {@code not-found} if the server is not a standby and has no data for
+   *     the volume
    */
   public static StandbyPlan remove(
       Head head, ProtectionRecord record, String storage, boolean there) throws RefusedException {
     boolean named = record.standby(storage).isPresent();
     if (!named && !there)
-      throw refused(record, storage, "it is no standby of the volume")
+      throw refused(record, storage, "that server is not a standby for the volume")
           .get("backstay volume show " + record.volume());
     List<Standby> others =
         record.standbys().stream().filter(one -> !one.storage().equals(storage)).toList();
@@ -117,7 +120,7 @@ public record StandbyPlan(
         new RefusedException(
             Refusal.of(
                     RefusalCode.BAD_INPUT,
-                    "%s cannot be a standby of %s".formatted(storage, record.volume()))
+                    "%s cannot be a standby for %s".formatted(storage, record.volume()))
                 .attempted("change the standbys of " + record.volume())
                 .found(found)
                 .next(next));
@@ -137,6 +140,7 @@ public record StandbyPlan(
   public String words() {
     return remove
         ? "%s no longer serves %s".formatted(storage, volume())
-        : "%s also serves %s; its log is not sent to any archive".formatted(storage, volume());
+        : "%s also serves %s; the standby's log is not sent to any archive"
+            .formatted(storage, volume());
   }
 }

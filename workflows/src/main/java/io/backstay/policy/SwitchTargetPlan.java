@@ -13,12 +13,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One step of making a standby the target of a volume (rule R8).
+ * One step in promoting a volume's standby to target (rule R8).
  *
- * @param record for the step; the catalog's own record if the step is already done
+ * @param record the record for this step; the catalog's current record if the step is already done
  * @param target the target before this step
- * @param compares whether both storages must have the same bytes
- * @param backup from the standby; a full one if the archive has no point to compare with
+ * @param compares whether both storage servers must contain identical data
+ * @param backup the backup from the standby; a full backup if the archive has no point to compare
+ *     with
  */
 public record SwitchTargetPlan(
     Head head,
@@ -30,16 +31,16 @@ public record SwitchTargetPlan(
     implements Plan {
   /** The steps that change the record. */
   public enum Step {
-    /** The standby sends its log, too. */
+    /** The standby starts sending its log as well. */
     SUCCEED,
-    /** The standby becomes the target, and the former target a standby. */
+    /** The standby becomes the target, and the previous target becomes a standby. */
     TAKE_OVER,
-    /** Everything is as before the run. */
+    /** Roll back to the state before the run. */
     GIVE_UP
   }
 
   /**
-   * Checks that need no answer from a server.
+   * Performs the checks that do not require contacting a server.
    *
    * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code wrong-state}
    */
@@ -51,13 +52,13 @@ public record SwitchTargetPlan(
     throw refused(
         record,
         to,
-        "it is no standby of the volume",
+        "that server is not a standby for the volume",
         "backstay volume standby add %s --on %s".formatted(record.volume(), to));
   }
 
   /**
-   * @param facts about the volume, by server; servers that do not answer are missing
-   * @param accept whether the user accepts that the data may differ from those of the old target
+   * @param facts the volume's facts by server; unreachable servers are omitted
+   * @param accept whether the user accepts that the data may differ from the old target's
    * @throws RefusedException {@code wrong-state} or {@code unreachable}
    */
   public static SwitchTargetPlan choose(
@@ -100,7 +101,7 @@ public record SwitchTargetPlan(
       throw refused(
           record,
           to,
-          standby == null ? to + " does not know the volume" : "it does not serve the volume",
+          standby == null ? to + " has no such volume" : "that server is not serving the volume",
           standby == null
               ? "backstay volume standby add %s --on %s".formatted(volume, to)
               : "backstay volume start %s --on %s".formatted(volume, to));
@@ -108,13 +109,13 @@ public record SwitchTargetPlan(
     throw refused(
         record,
         to,
-        "%s does not answer, so it is not known if both have the same data"
+        "%s does not answer, so Backstay cannot check that both storage servers have the same data"
             .formatted(record.storage()),
-        "wait until %s answers; if it will not, and %s has the right data: backstay target set %s %s --yes"
+        "wait until %s responds; if it is permanently down and %s has the correct data, run: backstay target set %s %s --yes"
             .formatted(record.storage(), to, volume, to));
   }
 
-  /** The refusal if both storages answered, but have different data. */
+  /** The refusal used when both storage servers responded but their data differs. */
   public static Refusal different(SwitchTargetPlan plan, int ranges, long firstOffset) {
     return Refusal.of(
             RefusalCode.WRONG_STATE,
@@ -122,7 +123,7 @@ public record SwitchTargetPlan(
         .attempted("make %s the target of %s".formatted(plan.to, plan.volume()))
         .found("%d ranges of 1 MiB differ, the first at byte %d".formatted(ranges, firstOffset))
         .next(
-            "let the software RAID above repair its copies; if %s has the right data: backstay target set %s %s --yes"
+            "let your software RAID resynchronise the two copies; or, if %s has the correct data, run: backstay target set %s %s --yes"
                 .formatted(plan.to, plan.volume(), plan.to));
   }
 
@@ -131,26 +132,26 @@ public record SwitchTargetPlan(
     return new RefusedException(
         Refusal.of(
                 RefusalCode.WRONG_STATE,
-                "%s cannot become the target of %s now".formatted(to, record.volume()))
+                "%s cannot become the target of %s right now".formatted(to, record.volume()))
             .attempted("make %s the target of %s".formatted(to, record.volume()))
             .found(found)
             .next(next));
   }
 
-  /** The names of the archive to which the successor sends, and of the successor. */
+  /** The servers to notify: the future target, and the archive that it sends to. */
   public List<String> told() {
     return List.of(record.primary(), to);
   }
 
   /**
-   * The other archives. They need a replication, because they lack the point with which the new
-   * target's log begins (rule H7).
+   * The other archives. They need a replication run, because they lack the point where the new
+   * target's log starts (rule H7).
    */
   public List<String> others() {
     return record.copiesBut(record.primary());
   }
 
-  /** Whether there is nothing to change. */
+  /** Whether the server is already the target, so that nothing has to change. */
   public boolean isTarget() {
     return to.equals(target);
   }

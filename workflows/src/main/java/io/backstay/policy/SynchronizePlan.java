@@ -8,14 +8,14 @@ import io.backstay.model.Role;
 import io.backstay.wire.CatalogView;
 
 /**
- * Decides if the log of a volume is sent to an archive (rule R5).
+ * A plan to start or stop sending a volume's log to an archive (rule R5).
  *
- * @param record after the change
+ * @param record the record after the change
  */
 public record SynchronizePlan(Head head, ProtectionRecord record, String archive, boolean stop)
     implements Plan {
   /**
-   * @param stop whether to end this
+   * @param stop whether to stop sending the log
    * @throws RefusedException {@code needs-log}, {@code unknown-server} or {@code bad-input}
    */
   public static SynchronizePlan choose(
@@ -24,21 +24,23 @@ public record SynchronizePlan(Head head, ProtectionRecord record, String archive
     String attempted =
         "%s the log of %s to %s"
             .formatted(stop ? "stop sending" : "send", record.volume(), archive);
-    ArchiveChoice.requireLog(record, "change which archives get the log of");
+    ArchiveChoice.requireLog(record, "change which archives receive the log of");
     new GroupServers(view).named(archive, Role.ARCHIVE);
     if (archive.equals(record.primary()))
       throw new RefusedException(
           Refusal.of(RefusalCode.BAD_INPUT, "%s is the primary archive".formatted(archive))
               .attempted(attempted)
-              .found("the log is always sent there")
-              .next("give another archive; backstay volume show %s".formatted(record.volume())));
+              .found("the log is always sent to the primary archive")
+              .next(
+                  "specify a different archive; see: backstay volume show %s"
+                      .formatted(record.volume())));
     if (stop && !record.copies().contains(archive))
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.BAD_INPUT,
-                  "%s is not an archive of %s".formatted(archive, record.volume()))
+                  "%s is not an archive for %s".formatted(archive, record.volume()))
               .attempted(attempted)
-              .found("archives of the volume: " + String.join(", ", record.copies())));
+              .found("the volume's archives: " + String.join(", ", record.copies())));
     boolean isSo = (stop ? record.replicas() : record.archives()).contains(archive);
     ProtectionRecord next =
         isSo ? record : stop ? record.withReplica(archive) : record.withArchive(archive);
@@ -66,7 +68,7 @@ public record SynchronizePlan(Head head, ProtectionRecord record, String archive
   @Override
   public String words() {
     return stop
-        ? "%s gets what %s has by replications only".formatted(archive, volume())
-        : "the log of %s also goes to %s".formatted(volume(), archive);
+        ? "%s receives data for %s only through replication".formatted(archive, volume())
+        : "the log of %s is also sent to %s".formatted(volume(), archive);
   }
 }

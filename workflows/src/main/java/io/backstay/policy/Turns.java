@@ -17,16 +17,15 @@ import java.util.Set;
 
 /**
  * Decides which volumes of a plan may start now (rule G7). Each server has its own limit, so a slow
- * one delays only its own volumes. Runs of an earlier round count against the limit, and runs that
- * are waiting do not.
+ * server delays only its own volumes. Runs from an earlier round count toward the limit; waiting
+ * runs do not.
  */
 public final class Turns {
   public static final int AT_ONCE_DEFAULT = 4;
 
   /**
-   * If this many volumes with the same servers are waiting, the servers are the problem, and more
-   * runs would only wait too. Each would occupy the worker, and all would resume at the same
-   * moment.
+   * If this many volumes are waiting for the same servers, no more runs are started for those
+   * servers. Further runs would also wait, occupy the worker, and then all resume at once.
    */
   static final int WAITING_MAX = 16;
 
@@ -51,10 +50,10 @@ public final class Turns {
     }
 
     /**
-     * The backups whose new points are older than that of another disk. That happens if the VM or
-     * the storage stops between the two.
+     * The backups whose new point is older than that of another disk of the same VM. This happens
+     * if the VM or the storage server stops between two backups.
      *
-     * @param times of the new points, by volume
+     * @param times times of the new points, by volume
      */
     public List<Each> behind(Map<String, Instant> times) {
       Instant newest = times.values().stream().max(Comparator.naturalOrder()).orElse(Instant.MIN);
@@ -91,7 +90,7 @@ public final class Turns {
     }
   }
 
-  /** Appends the volumes that are in the plan and not yet in the queue. */
+  /** Enqueues the given volumes, skipping any that are already queued or not in the plan. */
   public void enqueue(Collection<String> volumes) {
     volumes.stream().map(byVolume::get).filter(Objects::nonNull).forEach(queue::add);
   }
@@ -111,9 +110,7 @@ public final class Turns {
     return dropped;
   }
 
-  /**
-   * Removes and returns the volumes whose earlier run has not ended, with their VM's other disks.
-   */
+  /** Dequeues and returns the volumes with an open run, and all other disks of the same VMs. */
   public List<String> dropBusy() {
     List<String> dropped = new ArrayList<>();
     for (Turn turn : active()) if (queue.remove(turn)) dropped.addAll(turn.volumes());
@@ -121,8 +118,8 @@ public final class Turns {
   }
 
   /**
-   * @param runs all open runs by workflow id, whoever started them
-   * @return whether this differs from the last time
+   * @param runs all open runs by workflow id, regardless of who started them
+   * @return whether the runs have changed since the previous call
    */
   public boolean saw(Map<String, State> runs) {
     boolean differs = !open.equals(runs);
@@ -130,7 +127,7 @@ public final class Turns {
     return differs;
   }
 
-  /** Takes the turns that may start now from the queue. */
+  /** Dequeues the turns that may start now. */
   public List<Turn> start() {
     Map<List<String>, Integer> working = new HashMap<>();
     Map<List<String>, Integer> waiting = new HashMap<>();
@@ -155,7 +152,7 @@ public final class Turns {
     ended.add(turn);
   }
 
-  /** The list of open runs may be out of date, so it does not count for turns that ended here. */
+  /** The list of open runs may be stale, so it is ignored for turns known to have finished. */
   private Set<Turn> active() {
     Set<Turn> active = new LinkedHashSet<>(started);
     open.keySet().stream()

@@ -4,11 +4,11 @@ import io.backstay.model.ProtectionRecord;
 import java.util.List;
 
 /**
- * A cleared volume that is brought back.
+ * A cleared volume that is being recovered.
  *
- * @param record its newest one, from an archive
- * @param epoch the highest one that a server has seen for this name
- * @param archives that answer, and had the volume
+ * @param record its newest record, from an archive
+ * @param epoch the highest epoch that any server has seen for this name
+ * @param archives reachable archives that had the volume
  */
 public record UndeletePlan(Head head, ProtectionRecord record, long epoch, List<String> archives)
     implements Plan {
@@ -28,7 +28,7 @@ public record UndeletePlan(Head head, ProtectionRecord record, long epoch, List<
 
   @Override
   public String words() {
-    return "bring %s back at %s, then at %s"
+    return "undelete %s on %s, then on %s"
         .formatted(volume(), String.join(", ", archives), record.storage());
   }
 }

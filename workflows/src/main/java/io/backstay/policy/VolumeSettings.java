@@ -14,10 +14,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The settings of a volume's log that can be changed while the volume is used.
+ * The settings of a volume's log that can be changed while the volume is in use.
  *
- * @param proxies in the order in which the storage tries them
- * @param bytesPerSecondMax maximum rate of the log from the storage; 0 for no limit
+ * @param proxies in order of preference
+ * @param bytesPerSecondMax maximum rate of the log from the storage server; 0 for no limit
  * @param diffBytesPerSecondMax maximum rate of diffs from a proxy to an archive; 0 for no limit
  * @param cutSeconds how often a cut is made while there are writes
  */
@@ -33,10 +33,7 @@ public record VolumeSettings(
     proxies = List.copyOf(proxies);
   }
 
-  /**
-   * The requested changes. Empty fields stay as they are. The fields are the same as in {@link
-   * VolumeSettings}.
-   */
+  /** The requested changes, with the fields of {@link VolumeSettings}. Empty means no change. */
   public record Wanted(
       Optional<List<String>> proxies,
       Optional<ReleaseOn> releaseOn,
@@ -49,8 +46,8 @@ public record VolumeSettings(
   /**
    * A changed setting.
    *
-   * @param setting name of its option
-   * @param from former value for people, in the same format as {@code to}
+   * @param setting name of the setting's command-line option
+   * @param from previous value, for display, in the same format as {@code to}
    */
   public record Change(String setting, String from, String to) {}
 
@@ -80,8 +77,8 @@ public record VolumeSettings(
   }
 
   /**
-   * The next version of the record, with these settings. Removed proxies stay as former ones,
-   * because they may still have diffs.
+   * The next version of the record, with these settings. Removed proxies remain listed as former
+   * proxies, because they may still have diffs.
    */
   ProtectionRecord next(ProtectionRecord record) {
     List<String> former =
@@ -94,7 +91,6 @@ public record VolumeSettings(
             proxies, releaseOn, compression, bytesPerSecondMax, diffBytesPerSecondMax, former));
   }
 
-  /** The differences from another record. */
   List<Change> changesTo(VolumeSettings later) {
     Map<String, String> then = later.words();
     List<Change> changes = new ArrayList<>();
@@ -106,7 +102,7 @@ public record VolumeSettings(
     return changes;
   }
 
-  /** All settings for people, by the names of their options, always in this order. */
+  /** All settings in human-readable form, keyed by option name, in a fixed order. */
   public Map<String, String> words() {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("proxy", proxies.isEmpty() ? "none" : String.join(", ", proxies));

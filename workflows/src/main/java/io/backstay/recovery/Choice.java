@@ -5,11 +5,11 @@ import java.util.List;
 /**
  * The chosen remedy for a finding.
  *
- * @param from the copy that it uses, or that is away
- * @param ruledOut better remedies that do not work now
+ * @param from the copy that the remedy uses or waits for
+ * @param ruledOut better remedies that are not currently possible
  */
 public record Choice(Way way, Copy from, List<RuledOut> ruledOut) {
-  /** A remedy that does not work now. */
+  /** A remedy that is not currently possible. */
   public record RuledOut(Way way, String why) {}
 
   public Choice {

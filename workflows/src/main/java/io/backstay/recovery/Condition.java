@@ -5,18 +5,18 @@ import java.util.Locale;
 /** The condition of a copy (rule P5). */
 public enum Condition {
   FINE,
-  /** Its server does not answer, so its state is not known (rule P2). It never counts as lost. */
+  /** The server is unreachable. The copy's state is unknown; it never counts as lost (rule P2). */
   AWAY,
-  /** Its data end before the state that other servers know. */
+  /** The copy is older than the state known to other servers. */
   OLD,
-  /** Its server answers and has no data of it, or something else in their place. */
+  /** The copy's server is reachable, but the data is gone or was replaced by something else. */
   LOST,
-  /** A part of it is missing. */
+  /** Part of the copy is missing. */
   DAMAGED,
-  /** An operation that fills it was interrupted, and nothing continues it. */
+  /** An operation that fills the copy was interrupted, and nothing will resume it. */
   HALF_WAY;
 
-  /** "half-way". */
+  /** The name in output, such as "half-way". */
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -15,11 +15,11 @@ import java.util.stream.Stream;
 /**
  * The condition of each copy of one volume.
  *
- * @param coming archives whose missing data a reachable proxy still has
+ * @param coming archives whose missing data is still on a reachable proxy
  * @param newest the archive with the newest point; empty if no reachable archive has any
  */
 public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Optional<String> newest) {
-  /** Used if it is not known which archive has the newest point. */
+
   Conditions(Map<Copy, Condition> copies, Set<String> coming) {
     this(
         copies,
@@ -40,7 +40,6 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
     return copies.getOrDefault(copy, Condition.FINE);
   }
 
-  /** The condition of the only copy of that kind. */
   Condition of(Kind kind) {
     for (Map.Entry<Copy, Condition> one : copies.entrySet())
       if (one.getKey().kind() == kind) return one.getValue();
@@ -48,11 +47,11 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
   }
 
   /**
-   * The copies with a finding, in the order in which to repair them: the volume's own data first.
-   * The exception is a primary archive that another archive can fill. A change of the target needs
-   * its points, and after the backup that follows a restore, missing points can no longer be filled
-   * in. Only a restore does not wait for an archive that is completely empty, which could take
-   * hours.
+   * The unhealthy copies, in repair order. The volume's own data normally comes first. The primary
+   * archive comes first if it can be refilled from another archive, for two reasons: a target
+   * switch needs the primary's points, and missing points cannot be added after the backup that
+   * follows a restore. However, a restore does not wait for a completely empty archive to be
+   * refilled, which could take hours.
    */
   public List<Copy> findings(String primary) {
     List<Copy> findings = new ArrayList<>(copies.keySet());
@@ -71,7 +70,7 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
     return copies.keySet().stream().filter(copy -> copy.kind() == kind);
   }
 
-  /** The first other copy of that kind in one of these conditions. */
+  /** The first matching copy of the given kind, other than the copy passed as {@code than}. */
   Optional<Copy> other(Copy than, Kind kind, Predicate<Condition> wanted) {
     for (Map.Entry<Copy, Condition> one : copies.entrySet()) {
       Copy copy = one.getKey();
@@ -81,7 +80,6 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
     return Optional.empty();
   }
 
-  /** The first copy of these kinds whose server does not answer. */
   Optional<Copy> away(Collection<Kind> kinds) {
     for (Map.Entry<Copy, Condition> one : copies.entrySet())
       if (one.getValue() == Condition.AWAY && kinds.contains(one.getKey().kind()))
@@ -89,14 +87,14 @@ public record Conditions(Map<Copy, Condition> copies, Set<String> coming, Option
     return Optional.empty();
   }
 
-  /** Ignores the catalog, because its copies at other servers can replace it. */
+  /** Treats the catalog's record as healthy, because other servers have copies of it. */
   public Conditions withRecord() {
     Map<Copy, Condition> left = new TreeMap<>(copies);
     left.replaceAll((copy, condition) -> copy.kind() == Kind.RECORD ? Condition.FINE : condition);
     return new Conditions(left, coming, newest);
   }
 
-  /** The conditions under the assumption that this server never returns. */
+  /** The conditions that would apply if this server were permanently lost. */
   public Conditions without(String server) {
     Map<Copy, Condition> left = new TreeMap<>(copies);
     left.replaceAll((copy, condition) ->

@@ -1,18 +1,18 @@
 package io.backstay.recovery;
 
-/** A place that has data of a volume. */
+/** A location that holds data of a volume. */
 public record Copy(Kind kind, String server) implements Comparable<Copy> {
-  /** In the order in which findings are shown. */
+  /** Declared in the order in which findings are shown. */
   public enum Kind {
     /** The volume's record in the catalog. */
     RECORD("record"),
     /** The data device. */
     SOURCE("data"),
-    /** The storage's metadata of the volume and, for a logged volume, its log. */
+    /** The volume's metadata on the storage server and, for a logged volume, the log. */
     LOG("log"),
-    /** The same data at a second storage (rule R8). */
+    /** The volume's data on a second storage server (rule R8). */
     STANDBY("second copy of the data"),
-    /** Diffs at a proxy that some archive does not have yet. */
+    /** Diffs at a proxy that have not reached every archive yet. */
     SPOOL("diffs"),
     /** The points at an archive. */
     ARCHIVE("points");

@@ -17,10 +17,10 @@ import java.util.stream.Stream;
  * @param catalog name of the catalog
  * @param itsRecord condition of the volume's record in the catalog
  * @param record the newest known record
- * @param heard present answers of the servers; servers that did not answer are missing
- * @param last time of each server's last answer, if there ever was one
- * @param source the storage's answer about the path of the data, if it was asked
- * @param own the storage's default paths for data and log, if it was asked
+ * @param heard the servers' current responses; unreachable servers are omitted
+ * @param last time of each server's last response, if any
+ * @param source what the storage server found at the data path, if requested
+ * @param own that server's default paths for data and log, if requested
  */
 public record Evidence(
     String catalog,
@@ -31,7 +31,7 @@ public record Evidence(
     Optional<Reply.DeviceFound> source,
     Optional<Reply.OwnPlace> own,
     Instant now) {
-  /** Before the storage was asked for details. */
+  /** Creates the evidence before the storage server has been asked for details. */
   public Evidence(
       String catalog,
       Condition itsRecord,
@@ -47,12 +47,12 @@ public record Evidence(
     last = Map.copyOf(last);
   }
 
-  /** Asks a storage; empty if it does not answer. */
+  /** Queries a storage server; empty if it does not respond. */
   public interface Question {
     <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected);
   }
 
-  /** The questions that {@link #complete} asks the storage; none if the volume is fine there. */
+  /** The queries that {@link #complete} sends; none if the storage server's copy is healthy. */
   public List<Command> questions() {
     String storage = record.storage();
     if (!answers(storage) || at(storage).filter(facts -> facts.troubles().isEmpty()).isPresent())
@@ -60,7 +60,7 @@ public record Evidence(
     return List.of(examineDevice(), findOwnPlace());
   }
 
-  /** Asks the storage about the file or device at the path of the data, if that matters. */
+  /** Asks the storage server about the file or device at the data path, if necessary. */
   public Evidence complete(Question question) {
     if (questions().isEmpty()) return this;
     return new Evidence(
@@ -88,19 +88,19 @@ public record Evidence(
 
   public Optional<Reply.VolumeFacts> at(String server) {
     return Optional.ofNullable(heard.get(server))
-        .flatMap(its -> ServerCalls.known(its, record.volume()));
+        .flatMap(volumes -> ServerCalls.known(volumes, record.volume()));
   }
 
-  /** Data of the volume that other servers have and its storage lacks, in words (rule P3). */
-  public Optional<String> putBack() {
+  /** Describes volume data that other servers have but the storage server lacks (rule P3). */
+  public Optional<String> rolledBack() {
     return at(record.storage())
         .flatMap(facts -> facts.trouble(ReportedProblem.Kind.PUT_BACK))
         .map(ReportedProblem::found);
   }
 
   /**
-   * The newest gid whose log the storage has discarded because a proxy had it. Empty if there is
-   * none, or if the storage does not answer.
+   * The gid up to which the storage server has discarded log data already sent to a proxy. Empty if
+   * nothing was discarded or the storage server does not respond.
    */
   Optional<Long> discarded() {
     return at(record.storage())
@@ -109,12 +109,11 @@ public record Evidence(
         .flatMap(Reply.ShippingFacts::letGoGid);
   }
 
-  /** The newest gid of which an archive has the diff. */
   Optional<Long> latest(String archive) {
     return at(archive).flatMap(Reply.VolumeFacts::chain).flatMap(Reply.ChainFacts::latestGid);
   }
 
-  /** Whether an archive has all log that the storage has discarded. */
+  /** Whether an archive has all the log data that the storage server has discarded. */
   public boolean isArchived() {
     if (at(record.storage()).flatMap(Reply.VolumeFacts::log).isEmpty()) return false;
     long discarded = discarded().orElse(Long.MIN_VALUE);
@@ -123,8 +122,8 @@ public record Evidence(
   }
 
   /**
-   * The archive with which the source is compared to solve this: the primary one, unless it has
-   * lost its points and another one has some.
+   * The archive to compare with the source to resolve this finding. This is the primary archive,
+   * unless it has lost its points and another archive still has points.
    */
   public String comparedWith(Copy finding) {
     if (finding.kind() == Copy.Kind.ARCHIVE) return finding.server();

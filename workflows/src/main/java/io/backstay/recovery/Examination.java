@@ -26,16 +26,16 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Finds the condition of each copy of a volume from the answers of its servers (rule P5).
+ * Determines the condition of each copy of a volume from its servers' responses (rule P5).
  *
- * <p>A proxy that answers is always fine: if it has lost data, they are missing at an archive, and
- * that is found there.
+ * <p>A reachable proxy always counts as healthy: if it loses data, the loss shows up as a gap at an
+ * archive.
  */
 public final class Examination {
-  /** Data that are younger are probably still on their way. */
+  /** Data newer than this is probably still in transit. */
   static final Duration LATE = Duration.ofMinutes(1);
 
-  /** Servers are asked one after another, so newer data may be in transfer between them. */
+  /** Servers are queried one at a time, so data newer than this may be in transit between them. */
   private static final Duration UNDERWAY = Duration.ofSeconds(10);
 
   private final Evidence evidence;
@@ -51,9 +51,9 @@ public final class Examination {
   }
 
   /**
-   * @param reasons a sentence for each copy that is not fine
-   * @param lacking archives without changes that may still be on their way. They count as fine, but
-   *     only some seconds later it is known if these changes are lost
+   * @param reasons one sentence for each unhealthy copy
+   * @param lacking archives whose missing changes may still be in transit. These archives count as
+   *     healthy, because it takes a few more seconds to tell whether the changes are lost
    */
   public record Result(Conditions conditions, Map<Copy, String> reasons, Set<String> lacking) {
     public Result {
@@ -76,7 +76,7 @@ public final class Examination {
         examination.lacking);
   }
 
-  /** The primary archive, unless another one has a newer point. */
+  /** The primary archive, unless another archive has a newer point. */
   private Optional<String> newest() {
     return Stream.concat(Stream.of(record.primary()), record.copies().stream())
         .filter(archive -> gid(archive) >= 0)
@@ -93,7 +93,7 @@ public final class Examination {
     if (condition != Condition.FINE) reasons.put(copy, reason);
   }
 
-  private boolean isAway(Kind kind, String server) {
+  private boolean isUnreachable(Kind kind, String server) {
     if (evidence.answers(server)) return false;
     String since =
         Optional.ofNullable(evidence.last().get(server))
@@ -104,7 +104,7 @@ public final class Examination {
   }
 
   private Optional<ReportedProblem> trouble(ReportedProblem.Kind... kinds) {
-    return storage().flatMap(its -> its.trouble(kinds));
+    return storage().flatMap(storage -> storage.trouble(kinds));
   }
 
   private Optional<Reply.VolumeFacts> storage() {
@@ -113,14 +113,14 @@ public final class Examination {
 
   private void source() {
     String storage = record.storage();
-    if (isAway(Kind.SOURCE, storage) || isBeingRestored(storage)) return;
-    Optional<String> newer = evidence.putBack();
+    if (isUnreachable(Kind.SOURCE, storage) || isBeingRestored(storage)) return;
+    Optional<String> newer = evidence.rolledBack();
     if (newer.isPresent()) {
       found(
           Kind.SOURCE,
           storage,
           Condition.OLD,
-          "%s has older data than the backups, as after restoring a snapshot of its machine: %s"
+          "the data on %s is older than the backups; its host may have been rolled back to a snapshot: %s"
               .formatted(storage, newer.get()));
       return;
     }
@@ -138,43 +138,43 @@ public final class Examination {
         missing.orElse(""));
   }
 
-  /** The storage does a restore in place (rule P12): its data are incomplete. */
+  /** Whether an in-place restore is running (rule P12), so the volume's data is incomplete. */
   private boolean isBeingRestored(String storage) {
     Optional<ReportedProblem> restoring =
         trouble(ReportedProblem.Kind.RESTORING, ReportedProblem.Kind.RESTORE_UNFINISHED);
-    restoring.ifPresent(its ->
+    restoring.ifPresent(problem ->
         found(
             Kind.SOURCE,
             storage,
-            its.kind() == ReportedProblem.Kind.RESTORING ? Condition.FINE : Condition.HALF_WAY,
-            "its restore in place was not completed"));
+            problem.kind() == ReportedProblem.Kind.RESTORING ? Condition.FINE : Condition.HALF_WAY,
+            "the in-place restore did not finish"));
     return restoring.isPresent();
   }
 
   private Optional<String> missing(Reply.DeviceFound at) {
     String path = record.device();
     if (at.facts().kind() == DeviceFacts.Kind.ABSENT)
-      return Optional.of("%s says that there is nothing at %s".formatted(record.storage(), path));
+      return Optional.of("%s reports that nothing exists at %s".formatted(record.storage(), path));
     return isSource(at.source())
         ? Optional.empty()
         : Optional.of(
-            "%s says that %s is another file or device: %s, expected %s"
+            "%s reports that %s is a different file or device: %s, expected %s"
                 .formatted(record.storage(), path, at.source(), record.source()));
   }
 
-  /** A host without an operator's key may not examine paths, so the storage's own report counts. */
+  /** Uses the storage server's report: a host without an operator key cannot examine paths. */
   private Optional<String> reportedMissing() {
     return trouble(ReportedProblem.Kind.DEVICE_GONE, ReportedProblem.Kind.OTHER_DEVICE)
         .map(why -> "%s says: %s".formatted(record.storage(), why.found()));
   }
 
-  /** Without the log, it is not known which state of the volume the data are. */
+  /** Without the log, there is no way to tell which state of the volume the data represents. */
   private Optional<String> missingLog() {
     return trouble(ReportedProblem.Kind.LOG_GONE)
         .map(why -> "%s says: %s".formatted(record.storage(), why.found()));
   }
 
-  /** The storage's own judgement. */
+  /** Uses the same criterion as the storage server. */
   private boolean isSource(SourceIdentity found) {
     return record.kind() == VolumeKind.LOGGED
         ? record.source().isSameDevice(found)
@@ -183,10 +183,10 @@ public final class Examination {
 
   private void log() {
     String storage = record.storage();
-    if (isAway(Kind.LOG, storage)) return;
+    if (isUnreachable(Kind.LOG, storage)) return;
     Optional<Reply.VolumeFacts> facts = storage();
     if (facts.isEmpty()) {
-      found(Kind.LOG, storage, Condition.LOST, "%s does not know the volume".formatted(storage));
+      found(Kind.LOG, storage, Condition.LOST, "%s has no such volume".formatted(storage));
       return;
     }
     Optional<ReportedProblem> opening = trouble(ReportedProblem.Kind.OPENING);
@@ -202,28 +202,28 @@ public final class Examination {
     Optional<ReportedProblem> missing = trouble(ReportedProblem.Kind.WRITES_MISSING);
     boolean isShort = missing.isPresent();
     boolean isCut =
-        log.isPresent() && evidence.putBack().isEmpty() && !isProtected(facts.get(), log.get());
+        log.isPresent() && evidence.rolledBack().isEmpty() && !isProtected(facts.get(), log.get());
     found(
         Kind.LOG,
         storage,
         isShort ? Condition.OLD : isCut ? Condition.DAMAGED : Condition.FINE,
         isShort
-            ? "%s does not serve the volume: %s".formatted(storage, missing.get().found())
+            ? "%s is not serving the volume: %s".formatted(storage, missing.get().found())
             : log.flatMap(Reply.LogFacts::givenUp)
                     .map(at ->
-                        "%s discarded a part of the log at %s, before an archive had it"
+                        "%s discarded part of the log at %s, before it reached an archive"
                             .formatted(storage, time(at)))
-                    .orElse("no archive receives the log")
-                + "; new writes are not backed up");
+                    .orElse("no archive is receiving the log")
+                + "; new writes are not being backed up");
   }
 
   private void standby(String storage) {
-    if (isAway(Kind.STANDBY, storage)) return;
+    if (isUnreachable(Kind.STANDBY, storage)) return;
     found(
         Kind.STANDBY,
         storage,
         evidence.at(storage).isPresent() ? Condition.FINE : Condition.LOST,
-        "%s does not know the volume".formatted(storage));
+        "%s has no such volume".formatted(storage));
   }
 
   private boolean isProtected(Reply.VolumeFacts facts, Reply.LogFacts log) {
@@ -248,15 +248,18 @@ public final class Examination {
   }
 
   private void spool(String proxy) {
-    if (!isAway(Kind.SPOOL, proxy)) found(Kind.SPOOL, proxy, Condition.FINE, "");
+    if (!isUnreachable(Kind.SPOOL, proxy)) found(Kind.SPOOL, proxy, Condition.FINE, "");
   }
 
   private void archive(String archive) {
-    if (isAway(Kind.ARCHIVE, archive)) return;
+    if (isUnreachable(Kind.ARCHIVE, archive)) return;
     Optional<Reply.VolumeFacts> facts = evidence.at(archive);
     if (facts.isEmpty()) {
       found(
-          Kind.ARCHIVE, archive, Condition.LOST, "%s has no data of the volume".formatted(archive));
+          Kind.ARCHIVE,
+          archive,
+          Condition.LOST,
+          "%s has no data for the volume".formatted(archive));
       return;
     }
     Optional<ReportedProblem> indexing = facts.get().trouble(ReportedProblem.Kind.INDEXING);
@@ -291,14 +294,14 @@ public final class Examination {
           Kind.ARCHIVE,
           archive,
           Condition.DAMAGED,
-          "%s has a gap in its diffs: %s; no reachable proxy has them"
+          "%s has a gap in its diffs: %s; no reachable proxy has the missing diffs"
               .formatted(archive, gap.get()));
-    } else if (missed.isPresent() && !isOnItsWay(archive)) {
+    } else if (missed.isPresent() && !isInTransit(archive)) {
       found(
           Kind.ARCHIVE,
           archive,
           Condition.DAMAGED,
-          "%s has only gid %d, but the log up to gid %d was sent to a proxy; no reachable proxy has it"
+          "%s has data only up to gid %d, but the log up to gid %d was sent to a proxy; no reachable proxy has the missing data"
               .formatted(archive, evidence.latest(archive).orElseThrow(), missed.get()));
     } else {
       if (gap.isPresent() || missed.isPresent()) lacking.add(archive);
@@ -311,17 +314,14 @@ public final class Examination {
     }
   }
 
-  /**
-   * The newest gid whose log the storage has discarded, because a proxy had it, and which the
-   * archive does not have.
-   */
+  /** The gid up to which the log was discarded, if the archive has not reached that gid. */
   private Optional<Long> missed(String archive) {
     Optional<Long> has = evidence.latest(archive);
     return evidence.discarded().filter(gid -> has.isPresent() && gid > has.get());
   }
 
-  /** Whether a proxy that answers has changes for the archive, or may just have sent them. */
-  private boolean isOnItsWay(String archive) {
+  /** Whether a reachable proxy has changes for the archive, or may have just sent them. */
+  private boolean isInTransit(String archive) {
     return coming.contains(archive)
         || storage()
             .flatMap(Reply.VolumeFacts::log)
@@ -339,7 +339,7 @@ public final class Examination {
         .filter(delivery -> delivery.archive().equals(archive));
   }
 
-  /** Diffs that wait at a proxy for longer than usual. */
+  /** Diffs that have been waiting at a proxy for longer than usual. */
   private Optional<Reply.Delivery> late(String archive) {
     return deliveries(archive)
         .filter(one -> one.oldest().filter(this::isLate).isPresent())
@@ -369,25 +369,26 @@ public final class Examination {
                 evidence
                     .at(other)
                     .flatMap(Lateness::upToDateAt)
-                    .filter(its -> its.isAfter(until.plus(LATE)) || isFinal(archive))
+                    .filter(time -> time.isAfter(until.plus(LATE)) || isFinal(archive))
                     .isPresent())
             .filter(other -> hasMore(other, facts))
             .findFirst();
     if (ahead.isPresent())
       return Optional.of(
-          "%s lacks changes after %s, which %s has".formatted(archive, time(until), ahead.get()));
+          "%s is missing the changes made after %s, but %s has them"
+              .formatted(archive, time(until), ahead.get()));
     Optional<Reply.LogFacts> log = storage().flatMap(Reply.VolumeFacts::log);
     Optional<Integer> followed = facts.chain().flatMap(Reply.ChainFacts::session);
     if (log.filter(Reply.LogFacts::protectedNow).isPresent()
         && followed.filter(session -> session < log.get().session()).isPresent())
       return Optional.of(
-          "%s gets no new data, because the log began a new session".formatted(archive));
+          "%s is not receiving new data because a new log session has started".formatted(archive));
     boolean isSwitched = record.standbys().stream().noneMatch(Standby::successor);
     if (log.filter(Reply.LogFacts::protectedNow).isPresent()
         && isSwitched
         && followed.filter(session -> session > log.get().session()).isPresent())
       return Optional.of(
-          "the newest points of %s are of another log than that of %s"
+          "the newest points on %s do not belong to the log on %s"
               .formatted(archive, record.storage()));
     Optional<Long> has = facts.chain().flatMap(Reply.ChainFacts::latestGid);
     return log.flatMap(Reply.LogFacts::shipping)
@@ -395,7 +396,7 @@ public final class Examination {
         .flatMap(Reply.ShippingFacts::sent)
         .filter(cut -> cut.gid() > has.get() && isLate(cut.time()))
         .map(cut ->
-            "%s confirmed data up to gid %d, but has only those up to gid %d now"
+            "%s confirmed data up to gid %d, but now has data only up to gid %d"
                 .formatted(archive, cut.gid(), has.get()));
   }
 
@@ -405,15 +406,12 @@ public final class Examination {
         && !coming.contains(archive);
   }
 
-  /**
-   * If an archive was just filled and there are no new writes, it is up to date, even if it does
-   * not know that yet.
-   */
+  /** Compares gids, not times: a newly filled archive may not know yet that it is up to date. */
   private boolean hasMore(String other, Reply.VolumeFacts facts) {
     Optional<Long> has = facts.chain().flatMap(Reply.ChainFacts::latestGid);
-    Optional<Long> its =
+    Optional<Long> found =
         evidence.at(other).flatMap(Reply.VolumeFacts::chain).flatMap(Reply.ChainFacts::latestGid);
-    return has.isEmpty() || its.isEmpty() || its.get() > has.get();
+    return has.isEmpty() || found.isEmpty() || found.get() > has.get();
   }
 
   private static String time(Instant at) {

@@ -2,22 +2,19 @@ package io.backstay.recovery;
 
 import java.util.Locale;
 
-/**
- * The possible remedies for a finding, in the order in which they are tried (rule P6). The first
- * ones lose nothing.
- */
+/** The possible remedies for a finding, in the order tried: lossless ones first (rule P6). */
 public enum Way {
   /** Restore the catalog's directory. */
   RECOVER_CATALOG,
-  /** Start a server again. */
+  /** Restart a server. */
   RESTART,
-  /** Send again: the log or a proxy still has the missing data. */
+  /** Resend the missing data, which the log or a proxy still has. */
   SEND_AGAIN,
-  /** Add the volume again with its existing data and log. */
+  /** Re-add the volume with its existing data and log. */
   ADOPT,
-  /** Make another storage the target, to which clients have written the same data (rule R8). */
+  /** Make the standby the target; clients have written the same data to it (rule R8). */
   SWITCH_TARGET,
-  /** Copy the points from another archive, or make that archive the primary one. */
+  /** Copy the points from another archive, or make that archive the primary. */
   REPLICATE,
   /** Repeat the interrupted operation. */
   FINISH,
@@ -27,24 +24,24 @@ public enum Way {
   HASH_BACKUP,
   /** Make a full backup, because no archive has points to continue from. */
   FULL_BACKUP,
-  /** Serve the volume without its newest writes. */
+  /** Accept the loss of the newest writes, so that the volume can be served. */
   ACCEPT_LOSS,
   /** The source is lost: restore the newest point. */
   RESTORE,
   NOTHING_LEFT,
 
-  // Not for a copy of a volume:
-  /** Start a server without its former files. */
+  // The following do not apply to a copy of a volume:
+  /** Start a server without its previous files. */
   REPLACE,
-  /** A person has to do something that no program can do. */
+  /** An operator must do something that cannot be automated. */
   BY_HAND;
 
-  /** "hash-backup". */
+  /** The name in output, such as "hash-backup". */
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Whether data may be lost for good, so that a person has to decide. */
+  /** Whether this remedy may lose data permanently, and so needs an operator's approval. */
   public boolean needsApproval() {
     return switch (this) {
       case SWITCH_TARGET, ACCEPT_LOSS, RESTORE, NOTHING_LEFT, REPLACE -> true;

@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Chooses the remedy for a finding: the first {@link Way} that solves it and whose inputs are fine
- * (rule P6). Data at a server that is away do not count as lost (rule P7).
+ * Chooses the remedy for a finding: the first {@link Way} that resolves the finding using only
+ * healthy copies (rule P6). Data on an unreachable server does not count as lost (rule P7).
  */
 public final class Ways {
   private static final Set<Condition> NOT_WHOLE =
@@ -25,21 +25,20 @@ public final class Ways {
     this.condition = all.of(finding);
   }
 
-  /** Whether a remedy can be used for this finding. */
   private sealed interface Answer {
     record Works(Copy from) implements Answer {}
 
-    /** It would solve the finding, but does not work now. */
+    /** The remedy would resolve the finding, but is not currently possible. */
     record NotNow(String why) implements Answer {}
 
-    /** It does not solve this kind of finding. */
+    /** The remedy does not apply to this kind of finding. */
     record NotForThis() implements Answer {}
   }
 
   private static final Answer NOT_FOR_THIS = new Answer.NotForThis();
 
   /**
-   * @param finding a copy that is not fine
+   * @param finding an unhealthy copy
    */
   public static Choice choose(Conditions all, Copy finding) {
     Ways ways = new Ways(all, finding);
@@ -56,10 +55,10 @@ public final class Ways {
         case Answer.NotForThis() -> {}
       }
     }
-    throw new IllegalStateException("no way for " + finding + " of " + all);
+    throw new IllegalStateException("no recovery method for " + finding + " of " + all);
   }
 
-  /** An archive can be filled from the source as soon as the source is served again. */
+  /** Whether a log problem is the only obstacle to filling the archive from the source. */
   private boolean isLogInTheWay() {
     return isArchive()
         && all.of(Kind.SOURCE) == Condition.FINE
@@ -76,7 +75,7 @@ public final class Ways {
           finding.kind() == Kind.STANDBY && condition == Condition.LOST
               ? new Answer.Works(finding)
               : isLog(Condition.LOST)
-                  ? with(Kind.SOURCE, "the data are needed for that")
+                  ? with(Kind.SOURCE, "and this method needs that data")
                   : NOT_FOR_THIS;
       case SWITCH_TARGET -> switchTarget();
       case REPLICATE -> replicate();
@@ -85,14 +84,14 @@ public final class Ways {
       case HASH_BACKUP -> hashBackup();
       case FULL_BACKUP -> fullBackup();
       case ACCEPT_LOSS ->
-          isLog(Condition.OLD) ? with(Kind.SOURCE, "the data are needed for that") : keepOld();
+          isLog(Condition.OLD) ? with(Kind.SOURCE, "and this method needs that data") : keepOld();
       case RESTORE -> restore();
       case NOTHING_LEFT -> new Answer.Works(finding);
       case REPLACE, BY_HAND -> NOT_FOR_THIS;
     };
   }
 
-  /** All other remedies need the catalog, so its own come first. */
+  /** All other remedies need the catalog, so the catalog's own remedies come first. */
   private Answer record(Set<Condition> wanted) {
     return all.all(Kind.RECORD)
         .filter(copy -> wanted.contains(all.of(copy)))
@@ -109,7 +108,7 @@ public final class Ways {
     return finding.kind() == Kind.ARCHIVE;
   }
 
-  /** Uses the only copy of that kind, if it is fine. */
+  /** Uses the only copy of that kind, if it is healthy. */
   private Answer with(Kind kind, String why) {
     Optional<Copy> copy = all.all(kind).findFirst();
     if (copy.isEmpty() || all.of(copy.get()) == Condition.FINE)
@@ -129,12 +128,13 @@ public final class Ways {
   }
 
   private Answer sendAgain() {
-    if (finding.kind() == Kind.SPOOL) return with(Kind.LOG, "it would be sent from there");
+    if (finding.kind() == Kind.SPOOL)
+      return with(Kind.LOG, "and the data would have to be resent from it");
     boolean isBehind = isArchive() && Set.of(Condition.OLD, Condition.DAMAGED).contains(condition);
     if (isBehind && all.coming().contains(finding.server())) return new Answer.Works(finding);
     if (needsRestore()) return receive();
     return isBehind
-        ? new Answer.NotNow("no log and no proxy that answers has what is missing")
+        ? new Answer.NotNow("neither the log nor any reachable proxy has the missing data")
         : NOT_FOR_THIS;
   }
 
@@ -146,7 +146,7 @@ public final class Ways {
   /** The newest changes may still be at a reachable proxy: a restore waits for them. */
   private Answer receive() {
     boolean isOnStandby =
-        all.other(finding, Kind.STANDBY, its -> its == Condition.FINE).isPresent();
+        all.other(finding, Kind.STANDBY, condition -> condition == Condition.FINE).isPresent();
     return all.all(Kind.ARCHIVE)
         .filter(copy -> !isOnStandby && all.coming().contains(copy.server()))
         .findFirst()
@@ -154,24 +154,22 @@ public final class Ways {
         .orElse(NOT_FOR_THIS);
   }
 
-  /**
-   * Clients have written the same data to the standby, so losing the target's data loses nothing.
-   */
+  /** Clients have written the same data to the standby, so the target's data is not needed. */
   private Answer switchTarget() {
     boolean isLost = Set.of(Condition.LOST, Condition.OLD).contains(all.of(Kind.SOURCE));
     boolean isOfTarget = finding.kind() == Kind.SOURCE || finding.kind() == Kind.LOG;
     if (!isLost || !isOfTarget) return NOT_FOR_THIS;
-    return all.other(finding, Kind.STANDBY, its -> its == Condition.FINE)
+    return all.other(finding, Kind.STANDBY, condition -> condition == Condition.FINE)
         .<Answer>map(Answer.Works::new)
         .orElse(NOT_FOR_THIS);
   }
 
-  /** An archive with a gap still has points, which is better than none. */
+  /** Prefers a complete source archive. A source with a gap will do for an empty destination. */
   private Answer replicate() {
     if (!isArchive()) return NOT_FOR_THIS;
-    // An archive that is only behind will soon have the missing points.
+    // An archive that is merely lagging will soon have the missing points.
     Optional<Copy> whole =
-        all.other(finding, Kind.ARCHIVE, its -> its == Condition.FINE)
+        all.other(finding, Kind.ARCHIVE, state -> state == Condition.FINE)
             .or(() ->
                 all.all(Kind.ARCHIVE)
                     .filter(copy -> !copy.equals(finding) && all.coming().contains(copy.server()))
@@ -181,7 +179,7 @@ public final class Ways {
     Optional<Copy> some = all.other(finding, Kind.ARCHIVE, Condition::hasPoints);
     if (isEmpty && some.isPresent() && all.away(Set.of(Kind.ARCHIVE)).isEmpty())
       return new Answer.Works(some.get());
-    return new Answer.NotNow("no other archive that answers has all points");
+    return new Answer.NotNow("no other reachable archive has all points");
   }
 
   private Answer finish() {
@@ -193,11 +191,11 @@ public final class Ways {
     };
   }
 
-  /** Waits for a server that is away, if it would allow a better remedy than those that follow. */
+  /** Waits for an unreachable server if its return would allow a better remedy. */
   private Answer await() {
     Set<Kind> having =
         switch (finding.kind()) {
-          // The storage does not answer, so it is not known if a reachable archive has all data.
+          // Only the storage server can tell whether a reachable archive has all the data.
           case SOURCE -> Set.of(Kind.SPOOL, Kind.ARCHIVE);
           case ARCHIVE -> Set.of(Kind.SOURCE, Kind.LOG, Kind.SPOOL, Kind.ARCHIVE);
           case LOG ->
@@ -210,14 +208,14 @@ public final class Ways {
     return all.away(having).<Answer>map(Answer.Works::new).orElse(NOT_FOR_THIS);
   }
 
-  /** A backup may only read a source without a finding. Otherwise, zeroes could become a point. */
+  /** A backup must not read an unhealthy source, or it could store zeroes as a point. */
   private Answer source() {
-    Answer data = with(Kind.SOURCE, "a backup would read it");
+    Answer data = with(Kind.SOURCE, "and a backup would have to read it");
     boolean isServed =
         finding.kind() == Kind.LOG
             || Set.of(Condition.FINE, Condition.DAMAGED).contains(all.of(Kind.LOG));
     if (data instanceof Answer.NotNow || isServed) return data;
-    return new Answer.NotNow("the storage does not serve the volume");
+    return new Answer.NotNow("the storage server is not serving the volume");
   }
 
   private Answer hashBackup() {
@@ -225,7 +223,7 @@ public final class Ways {
     boolean isOverflow = isLog(Condition.DAMAGED);
     if (!isBehind && !isOverflow) return NOT_FOR_THIS;
     if (isOverflow && all.other(finding, Kind.ARCHIVE, Condition::hasPoints).isEmpty())
-      return new Answer.NotNow("no archive has a point to compare with");
+      return new Answer.NotNow("no archive has a restore point to compare against");
     return source();
   }
 
@@ -234,7 +232,7 @@ public final class Ways {
     return isEmpty || isLog(Condition.DAMAGED) ? source() : NOT_FOR_THIS;
   }
 
-  /** An old source is better than none. */
+  /** Keeps an outdated source if no archive has any points. */
   private Answer keepOld() {
     boolean isBest =
         all.of(Kind.SOURCE) == Condition.OLD
@@ -250,6 +248,6 @@ public final class Ways {
         .filter(copy -> all.newest().equals(Optional.of(copy.server())))
         .findFirst()
         .<Answer>map(Answer.Works::new)
-        .orElse(new Answer.NotNow("no archive that answers has a point"));
+        .orElse(new Answer.NotNow("no reachable archive has a restore point"));
   }
 }

@@ -32,33 +32,33 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the workflows and activities of one group. It connects to Temporal in the background and
- * tries again until that works. It creates the namespace and the search attributes, and then polls
- * for tasks until it is closed. If Temporal is down later, the SDK reconnects by itself.
+ * retries until it succeeds. It creates the namespace and the search attributes, and then polls for
+ * tasks until it is closed. If Temporal goes down later, the SDK reconnects automatically.
  */
 public final class BackstayWorker implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(BackstayWorker.class);
 
-  /** Number of workflows in memory. Others are replayed when they continue. */
+  /** Number of workflows cached in memory. Evicted workflows are replayed when they resume. */
   private static final int CACHED_WORKFLOWS_MAX = 50;
 
-  /** Watching an operation needs a slot and a virtual thread, nothing else. */
+  /** Watching an operation costs only a slot and a virtual thread. */
   private static final int ACTIVITIES_MAX = 1000;
 
   private static final int WORKFLOW_TASKS_MAX = 8;
   private static final int POLLERS = 2;
 
-  /** Heartbeats also return cancellations, so they must not be batched for long. */
+  /** Cancellations are delivered through heartbeats, so heartbeats must not be batched for long. */
   private static final Duration HEARTBEAT_EVERY = Duration.ofSeconds(1);
 
-  /** A busy machine with two cores must not look like a deadlock. */
+  /** Long enough that a busy two-core host is not mistaken for a deadlock. */
   private static final Duration DEADLOCK_AFTER = Duration.ofSeconds(10);
 
   private static final Duration CONNECT_AGAIN_AFTER = Duration.ofSeconds(2);
   private static final Duration METRICS_EVERY = Duration.ofSeconds(10);
 
   /**
-   * Interval at which schedules are compared: a pause in the web UI reaches the catalog within this
-   * time, and lost schedules are restored.
+   * How often schedules are synchronized. Each sync recreates lost schedules and copies pauses made
+   * in the web UI to the catalog.
    */
   private static final Duration SCHEDULES_EVERY = Duration.ofMinutes(1);
 
@@ -129,7 +129,8 @@ public final class BackstayWorker implements AutoCloseable {
         WorkflowClientOptions.newBuilder()
             .setNamespace(settings.namespace())
             .setDataConverter(RunPayloads.converter())
-            .setWorkerHeartbeatInterval(Duration.ofSeconds(-1)) // The pinned server has none.
+            .setWorkerHeartbeatInterval(
+                Duration.ofSeconds(-1)) // The pinned Temporal version lacks worker heartbeats.
             .build());
   }
 
@@ -169,11 +170,11 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /**
-   * Makes the schedules in Temporal equal to those in the catalog, for example after Temporal lost
-   * its database (rule S1).
+   * Synchronizes the schedules in Temporal with the catalog, for example after Temporal lost its
+   * database (rule S1).
    *
-   * @param before whether it succeeded the last time, so that a failure is logged only once
-   * @return whether it succeeded now
+   * @param before whether the previous attempt succeeded, so that a failure is logged only once
+   * @return whether this attempt succeeded
    */
   private boolean keepSchedules(boolean before) throws InterruptedException {
     try {
@@ -191,11 +192,11 @@ public final class BackstayWorker implements AutoCloseable {
     }
   }
 
-  /** Creates the namespace. It does not take over one that belongs to another group. */
+  /** Creates the namespace. Never takes over a namespace that belongs to another group. */
   private void keepNamespace() throws RefusedException {
     try {
       if (!namespace.requireOurs()) namespace.ensure();
-      // Without these, no run can continue.
+      // Runs cannot continue without the namespace and the search attributes that they set.
       searchable = attributes.ensure();
     } catch (RefusedException e) {
       factory.suspendPolling();
@@ -214,7 +215,7 @@ public final class BackstayWorker implements AutoCloseable {
         factory.start();
         trouble = Optional.empty();
         LOG.info(
-            "working for namespace {} at Temporal {}, task queue {}",
+            "worker started for namespace {} on Temporal {}, task queue {}",
             settings.namespace(),
             settings.access().address(),
             settings.taskQueue());
@@ -241,12 +242,12 @@ public final class BackstayWorker implements AutoCloseable {
     }
   }
 
-  /** The reason why the worker does not poll; empty after it has polled once. */
+  /** Why the worker is not polling; empty after its first poll. */
   public Optional<String> trouble() {
     return trouble;
   }
 
-  /** Asks Temporal now. A long poll takes minutes to notice that its host has lost power. */
+  /** Probes directly, because a long poll takes minutes to detect a dead Temporal host. */
   public boolean reachesTemporal() {
     try {
       temporal
@@ -259,17 +260,17 @@ public final class BackstayWorker implements AutoCloseable {
     }
   }
 
-  /** Runs that did not continue by themselves at the last check, a minute ago at most. */
+  /** Runs that were stuck at the last check, at most a minute ago. */
   public List<StuckRun> stuck() {
     return stuck;
   }
 
-  /** Whether runs set the search attributes; false until connected. */
+  /** Whether search attributes are set on runs; false until connected. */
   public boolean searchable() {
     return searchable;
   }
 
-  /** Stops polling and watching. The operations at the servers continue (rule K3). */
+  /** Stops polling and watching. Operations on the servers keep running (rule K3). */
   @Override
   public void close() {
     closed = true;
@@ -284,7 +285,7 @@ public final class BackstayWorker implements AutoCloseable {
     try {
       metrics.close();
     } catch (ScopeCloseException e) {
-      LOG.warn("the last metrics were not reported: {}", e.toString());
+      LOG.warn("could not report the final metrics: {}", e.toString());
     }
   }
 }

@@ -17,7 +17,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The schedules of a group in the catalog, which has the valid version (rule S1). */
+/** Accesses a group's schedules in the catalog, which is the authoritative source (rule S1). */
 public record CatalogSchedules(Servers servers) {
   /** All schedules by name. */
   public List<ScheduleRecord> all() throws RefusedException, IOException, InterruptedException {
@@ -34,13 +34,11 @@ public record CatalogSchedules(Servers servers) {
         .findFirst()
         .orElseThrow(() ->
             new RefusedException(
-                Refusal.of(
-                        RefusalCode.NOT_FOUND,
-                        "there is no schedule of the name '%s'".formatted(name))
-                    .next("backstay schedule list shows them")));
+                Refusal.of(RefusalCode.NOT_FOUND, "there is no schedule named '%s'".formatted(name))
+                    .next("to see all schedules: backstay schedule list")));
   }
 
-  /** Replaces the schedule if its version is still the same. Returns it with its new version. */
+  /** Replaces the schedule if its version matches the catalog's. Returns the updated record. */
   public ScheduleRecord write(ScheduleRecord schedule)
       throws RefusedException, IOException, InterruptedException {
     return schedule.withVersion(
@@ -51,10 +49,7 @@ public record CatalogSchedules(Servers servers) {
     ask(new Command.RemoveSchedule(name), Reply.Done.class);
   }
 
-  /**
-   * The facts that show which volumes are late: the schedules, and the verifications of the
-   * archives.
-   */
+  /** The schedules and verification results needed to determine which volumes are late. */
   public Lateness lateness() throws RefusedException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = all();
     List<OperationReport> reports = new ArrayList<>();
@@ -62,9 +57,9 @@ public record CatalogSchedules(Servers servers) {
       for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE))
         try {
           if (servers.call(archive.name(), new Command.ListOperations(Which.LAST_PROOFS))
-              instanceof Reply.Operations its) reports.addAll(its.reports());
+              instanceof Reply.Operations operations) reports.addAll(operations.reports());
         } catch (UnreachableException e) {
-          // The archive does not answer, so its verifications are not known.
+          // The archive is unreachable, so its verifications are unknown.
         }
     return new Lateness(schedules, Lateness.verified(reports));
   }
@@ -75,11 +70,9 @@ public record CatalogSchedules(Servers servers) {
         servers.catalog().servers(Role.CATALOG).stream()
             .map(ServerRecord::name)
             .findFirst()
-            .orElseThrow(
-                () -> new RefusedException(RefusalCode.STARTING, "no catalog server is known yet"));
-    Reply reply = servers.call(catalog, command);
-    if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
-    if (expected.isInstance(reply)) return expected.cast(reply);
-    throw new IOException("%s answered %s".formatted(catalog, reply.getClass().getSimpleName()));
+            .orElseThrow(() ->
+                new RefusedException(
+                    RefusalCode.STARTING, "no catalog server has been discovered yet"));
+    return servers.ask(catalog, command, expected);
   }
 }

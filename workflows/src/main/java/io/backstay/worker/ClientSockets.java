@@ -10,9 +10,9 @@ import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A network thread for the Temporal connection of one client. It ends with the client. The thread
- * that all clients normally share would run for one more second in native code, and the JVM would
- * wait up to 300 ms for it at exit. For a short command, that is a quarter of its time.
+ * A dedicated network thread for one client's Temporal connection; it stops when the client closes.
+ * The default shared thread would linger for a second in native code, delaying JVM exit by up to
+ * 300 ms, a quarter of a short command's run time.
  */
 final class ClientSockets implements AutoCloseable {
   private static final long CLOSE_MILLIS_MAX = 1_000;

@@ -12,15 +12,16 @@ import io.backstay.workflow.DrainVolume;
 import io.temporal.failure.ApplicationFailure;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The first step of a drain for a volume (rule R9).
  *
- * @param step in words; null if the volume cannot move
+ * @param step description of the step; null if the volume cannot move
  * @param problem reason why it cannot move; null if it can
  */
-public record DrainPreview(String volume, String step, String problem) {
-  /** Asks all servers and changes nothing. */
+public record DrainPreview(String volume, @Nullable String step, @Nullable String problem) {
+  /** Queries all servers without changing anything. */
   public static List<DrainPreview> of(Servers servers, Time time, Drain.Input input)
       throws RefusedException {
     Planner planner = new Planner(new ServerCalls(servers, time), () -> false, time);
@@ -36,9 +37,9 @@ public record DrainPreview(String volume, String step, String problem) {
 
   private static DrainPreview of(Planner planner, ForEachPlan.Each each, Drain.Input input) {
     String to = (String) each.input().get("to");
-    var its = new DrainVolume.Input(each.volume(), input.server(), to, input.acceptGap());
+    var created = new DrainVolume.Input(each.volume(), input.server(), to, input.acceptGap());
     try {
-      return new DrainPreview(each.volume(), planner.drainVolume(its).words(), null);
+      return new DrainPreview(each.volume(), planner.drainVolume(created).words(), null);
     } catch (ApplicationFailure e) {
       String problem =
           RefusalFailure.refusal(e)

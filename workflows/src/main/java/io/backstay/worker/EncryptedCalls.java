@@ -33,23 +33,17 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * Encrypts all payloads and the texts of failures in requests to Temporal, and decrypts those in
- * its answers (rule N10). All else of Backstay sees them as they were. Search attributes stay
+ * Encrypts all payloads and failure messages in requests to Temporal, and decrypts those in the
+ * responses (rule N10). This is transparent to the rest of Backstay. Search attributes stay
  * readable, because Temporal searches them.
  */
-final class EncryptedCalls implements ClientInterceptor {
-  /** Temporal passes these on to workers in a field of any type. */
+record EncryptedCalls(PayloadKey key) implements ClientInterceptor {
+  /** Temporal passes these messages to workers in a field of type Any. */
   private static final List<Class<? extends Message>> UPDATES =
       List.of(Request.class, Response.class, Acceptance.class, Rejection.class);
 
   private static final String MESSAGE = "message";
   private static final String STACK_TRACE = "stack_trace";
-
-  private final PayloadKey key;
-
-  EncryptedCalls(PayloadKey key) {
-    this.key = key;
-  }
 
   @Override
   public <Q, A> ClientCall<Q, A> interceptCall(
@@ -67,7 +61,7 @@ final class EncryptedCalls implements ClientInterceptor {
     };
   }
 
-  /** An answer that cannot be decrypted fails the call, and not the run. */
+  /** A response that cannot be decrypted fails the call, not the run. */
   private final class Decrypting<A> extends SimpleForwardingClientCallListener<A> {
     private Optional<Status> failure = Optional.empty();
 
@@ -96,7 +90,7 @@ final class EncryptedCalls implements ClientInterceptor {
   private Message encrypted(Message part) {
     return switch (part) {
       case Payload payload -> key.encrypt(payload);
-      // Only for the web UI. Encrypted, it would be longer than Temporal accepts.
+      // Only the web UI uses this metadata. If encrypted, it would exceed Temporal's size limit.
       case UserMetadata _ -> UserMetadata.getDefaultInstance();
       case Failure failure ->
           failure.toBuilder()
@@ -108,7 +102,7 @@ final class EncryptedCalls implements ClientInterceptor {
     };
   }
 
-  /** In the form of Temporal's own converter. */
+  /** Uses the same format as Temporal's own converter. */
   private static Payload texts(Failure failure) {
     try {
       byte[] json =
@@ -145,12 +139,12 @@ final class EncryptedCalls implements ClientInterceptor {
     }
   }
 
-  @SuppressWarnings("unchecked") // A change never changes the type.
+  @SuppressWarnings("unchecked") // The transformation preserves the type.
   private static <T> T changed(T message, UnaryOperator<Message> change) {
     return (T) each((Message) message, change);
   }
 
-  /** Changes the parts of a message, the innermost first. */
+  /** Transforms the parts of a message, innermost first. */
   private static Message each(Message message, UnaryOperator<Message> change) {
     return switch (message) {
       case SearchAttributes _ -> message;

@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts a hash backup if the log of a volume has a gap, because it was full or was reset (rule
- * H8). It starts only one for each gap, because an operator may have cancelled it.
+ * Starts a hash backup if a volume's log has a gap caused by an overflow or a reset (rule H8).
+ * Starts only one backup per gap, so a backup that an operator cancels is not restarted.
  */
 final class GapBackups {
   private static final Logger LOG = LoggerFactory.getLogger(GapBackups.class);
@@ -33,20 +33,19 @@ final class GapBackups {
     this.start = start;
   }
 
-  /** {@link Runs#start}. */
   interface Start {
     void run(HashBackup.Input input) throws RefusedException, IOException;
   }
 
   /**
-   * @param session of the log
-   * @param since when log was discarded; empty if the session began without a backup
+   * @param session the log's session
+   * @param since when log data was discarded; empty if the session began without a backup
    */
   private record Gap(int session, Optional<Instant> since) {}
 
   /**
-   * Looks for gaps, and starts a backup for those that it has also found the last time: an operator
-   * or another run may be just about to do so.
+   * Looks for gaps. Starts a backup only for a gap that the previous check also found, because an
+   * operator or another run may be about to start one.
    */
   void begin() throws RefusedException, IOException, InterruptedException {
     CatalogView catalog = servers.catalog();
@@ -60,9 +59,9 @@ final class GapBackups {
       try {
         start.run(new HashBackup.Input(volume, null, null));
         begun.put(volume, gap);
-        LOG.info("{}: its log has a gap; a hash backup begins", volume);
+        LOG.info("{}: its log has a gap; starting a hash backup", volume);
       } catch (RefusedException e) {
-        LOG.info("{}: its log has a gap, but no hash backup can begin: {}", volume, e.getMessage());
+        LOG.info("{}: its log has a gap, but no hash backup can start: {}", volume, e.getMessage());
       }
     }
   }
@@ -73,8 +72,9 @@ final class GapBackups {
       for (Reply.VolumeFacts facts : LateVolumes.ask(servers, storage.name()).volumes()) {
         ProtectionRecord record = catalog.volumes().get(facts.volume());
         boolean isTarget = record != null && record.storage().equals(storage.name());
-        // If the storage is an older copy, a person has to choose (rule P3).
-        Optional<Reply.LogFacts> log = facts.log().filter(its -> its.putBack().isEmpty());
+        // If the storage server was rolled back to an older copy, an operator must decide (rule
+        // P3).
+        Optional<Reply.LogFacts> log = facts.log().filter(logFacts -> logFacts.putBack().isEmpty());
         if (isTarget && facts.running().isEmpty() && log.isPresent() && !log.get().protectedNow())
           gaps.put(facts.volume(), new Gap(log.get().session(), log.get().givenUp()));
       }

@@ -20,16 +20,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Temporal namespace of a group. It belongs to one group, whose id is stored in it. Two groups
- * in one namespace would carry out each other's runs and remove each other's schedules (rule F6).
+ * The Temporal namespace of a group. The namespace stores the id of the group that owns it. Two
+ * groups in one namespace would execute each other's runs and remove each other's schedules (rule
+ * F6).
  *
  * @param group id of the group; "" for a group that does not exist yet
  */
 record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) {
-  /** Key in the namespace's data for the id of the group. */
+  /** The namespace data key that holds the group's id. */
   static final String OWNER = "backstay-group";
 
-  /** Key for the time until which no run begins here, because the group moves to another server. */
+  /** Key for the time until which runs are blocked while moving to another Temporal server. */
   private static final String LEAVING = "backstay-leaving-until";
 
   /** How long Temporal keeps the histories of completed runs (rule F4). */
@@ -40,10 +41,10 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
   /**
    * Creates the namespace if it does not exist.
    *
-   * @return whether it was created now
+   * @return whether this call created it
    * @throws RefusedException {@code wrong-group} if it belongs to another group
-   * @throws StatusRuntimeException if Temporal cannot be reached, or if this worker may not create
-   *     the missing namespace
+   * @throws StatusRuntimeException if Temporal cannot be reached, or if this worker is not allowed
+   *     to create the missing namespace
    */
   boolean ensure() throws RefusedException {
     try {
@@ -61,14 +62,14 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
     } catch (StatusRuntimeException e) {
       switch (e.getStatus().getCode()) {
         case ALREADY_EXISTS, PERMISSION_DENIED -> adopt();
-        case UNIMPLEMENTED -> LOG.debug("this Temporal has no namespaces to make");
+        case UNIMPLEMENTED -> LOG.debug("this Temporal server cannot create namespaces");
         default -> throw e;
       }
       return false;
     }
   }
 
-  /** With a shorter retention, runs would be missing in {@code run list}. */
+  /** With a shorter retention, runs would be missing from {@code run list}. */
   private void adopt() throws RefusedException {
     DescribeNamespaceResponse found = describe();
     requireOurs(found);
@@ -87,21 +88,23 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
                           .setWorkflowExecutionRetentionTtl(
                               Durations.fromSeconds(Math.max(seconds, RETENTION.toSeconds()))))
                   .build());
-      LOG.info("namespace {} belongs to this group now", name);
+      LOG.info("namespace {} now belongs to this group", name);
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNAVAILABLE) throw e;
       LOG.warn(
-          "namespace {} cannot be changed ({}): it keeps histories for {} s, and nothing keeps"
-              + " another group out of it",
+          "cannot update namespace {} ({}): it keeps histories for {} s, and nothing prevents"
+              + " another group from using it",
           name,
           e.getMessage(),
           seconds);
     }
-    requireOurs(describe()); // If two groups came at the same time, the last one has it.
+    requireOurs(
+        describe()); // If two groups claim the namespace at the same time, the last one wins.
   }
 
   /**
-   * Lets no run and no schedule begin here before that time. A past time lets them begin again.
+   * Prevents runs and schedules from starting in this namespace before the given time. A past time
+   * lifts the restriction.
    *
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
@@ -125,7 +128,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
       return !until.isEmpty() && now.isBefore(Instant.parse(until));
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNAVAILABLE) throw e;
-      return false; // There are servers without namespaces.
+      return false; // Some servers do not support namespaces.
     }
   }
 
@@ -147,7 +150,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
   /**
    * Checks that no other group uses the namespace.
    *
-   * @return whether it exists
+   * @return whether the namespace exists
    * @throws RefusedException {@code wrong-group}
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
@@ -158,7 +161,7 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
     } catch (StatusRuntimeException e) {
       return switch (e.getStatus().getCode()) {
         case NOT_FOUND -> false;
-        case PERMISSION_DENIED, UNIMPLEMENTED -> true; // It is not known whose it is.
+        case PERMISSION_DENIED, UNIMPLEMENTED -> true; // The namespace's owner is unknown.
         default -> throw e;
       };
     }
@@ -170,8 +173,9 @@ record GroupNamespace(WorkflowServiceStubs temporal, String name, String group) 
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.WRONG_GROUP,
-                "namespace %s of Temporal belongs to another Backstay group".formatted(name))
-            .attempted("use it for " + (group.isEmpty() ? "a new group" : "group " + group))
+                "Temporal namespace %s belongs to another Backstay group".formatted(name))
+            .attempted(
+                "use the namespace for " + (group.isEmpty() ? "a new group" : "group " + group))
             .found("it belongs to group " + owner.get())
             .next(
                 "backstay up --temporal %s --namespace ANOTHER; if that group is gone: temporal operator namespace update --namespace %s --data %s="

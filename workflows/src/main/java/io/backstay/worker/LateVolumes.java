@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The metric {@code backstay.schedule.late}: for each volume that is late, the seconds since its
- * schedule was due (rule S3).
+ * The metric {@code backstay.schedule.late}: how many seconds each late volume is behind schedule
+ * (rule S3).
  */
 final class LateVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(LateVolumes.class);
@@ -40,7 +40,7 @@ final class LateVolumes {
     this.servers = servers;
     this.late =
         MultiGauge.builder("backstay.schedule.late")
-            .description("since a volume should have been renewed by a schedule")
+            .description("how long a scheduled run for the volume has been overdue")
             .baseUnit("seconds")
             .register(metrics);
     this.time = time;
@@ -70,11 +70,11 @@ final class LateVolumes {
     return said;
   }
 
-  /** The volumes of a server; none if it does not answer. */
   static Reply.Volumes ask(Servers servers, String server)
       throws IOException, InterruptedException {
     try {
-      if (servers.call(server, new Command.ListVolumes()) instanceof Reply.Volumes its) return its;
+      if (servers.call(server, new Command.ListVolumes()) instanceof Reply.Volumes volumes)
+        return volumes;
     } catch (UnreachableException e) {
       LOG.debug("{} does not answer", server, e);
     }
@@ -83,6 +83,6 @@ final class LateVolumes {
 
   private static Optional<Reply.VolumeFacts> facts(
       Map<String, Reply.Volumes> said, String server, String volume) {
-    return Optional.ofNullable(said.get(server)).flatMap(its -> its.find(volume));
+    return Optional.ofNullable(said.get(server)).flatMap(volumes -> volumes.find(volume));
   }
 }

@@ -12,7 +12,7 @@ import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 
-/** Provides the key of a group member. It is read from its files when a connection begins. */
+/** Provides the key of a group member. The key is read from its files for each new connection. */
 final class MemberKey extends X509ExtendedKeyManager {
   private static final String ONLY = "member";
 

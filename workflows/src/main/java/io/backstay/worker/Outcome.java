@@ -10,8 +10,8 @@ import java.util.Optional;
 /** The result of a finished run. */
 public sealed interface Outcome {
   /**
-   * The run that ended like this. It differs from the requested one if {@link Runs#await} followed
-   * a holder.
+   * The run that had this outcome. It differs from the requested run if {@link Runs#await} switched
+   * to the run that holds the volume.
    */
   RunKey run();
 
@@ -52,8 +52,8 @@ public sealed interface Outcome {
   }
 
   /**
-   * Cancelled by {@code run cancel} or {@code temporal workflow cancel}: the servers are in a
-   * steady state. Work that was done before the cancellation stays, which may be all of it.
+   * Cancelled by {@code run cancel} or {@code temporal workflow cancel}. The servers are left in a
+   * consistent state. Work done before the cancellation is kept, and may even be complete.
    */
   record Cancelled(RunKey run, String reason) implements Outcome {
     @Override
@@ -63,8 +63,8 @@ public sealed interface Outcome {
   }
 
   /**
-   * Ended by {@code temporal workflow terminate}, or by a timeout that somebody set. The servers do
-   * not know it; the next run of the volume supersedes this one (rule K2).
+   * Ended by {@code temporal workflow terminate}, or by a user-defined timeout. The servers are not
+   * notified; the next run of the volume supersedes this one (rule K2).
    */
   record Terminated(RunKey run, String reason) implements Outcome {
     @Override

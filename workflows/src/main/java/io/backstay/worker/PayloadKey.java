@@ -17,8 +17,9 @@ import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Encrypts single payloads for a Temporal cluster (rule N10). The data of an encrypted payload are
- * a nonce of 12 bytes and the AES-256-GCM of the whole payload, as in Temporal's own examples.
+ * Encrypts individual payloads for a Temporal cluster (rule N10). An encrypted payload consists of
+ * a 12-byte nonce and the AES-256-GCM ciphertext of the whole payload, as in Temporal's own
+ * examples.
  */
 public final class PayloadKey {
   private static final String ENCODING = "encoding";
@@ -40,10 +41,11 @@ public final class PayloadKey {
   }
 
   /**
-   * The secret for {@link #PayloadKey}. It is the same at each call, so a move to a cluster can be
-   * repeated, and a group can return to a namespace.
+   * The secret for {@link #PayloadKey}. It is deterministic, so a group can repeat a move to a
+   * cluster or return to an earlier namespace.
    *
-   * @param authority private key of the group's authority, which the result does not reveal
+   * @param authority private key of the group's certificate authority; the result does not reveal
+   *     this key
    */
   public static String secretOf(byte[] authority) {
     return Base64.getEncoder().encodeToString(mac(authority, "payloads at Temporal"));
@@ -59,7 +61,7 @@ public final class PayloadKey {
     }
   }
 
-  /** Names the key, but does not reveal it. */
+  /** Identifies the key without revealing it. */
   String id() {
     return id;
   }
@@ -80,9 +82,10 @@ public final class PayloadKey {
   }
 
   /**
-   * Returns payloads that are not encrypted as they are: people may start runs in Temporal.
+   * Returns unencrypted payloads unchanged, because users may start runs directly in Temporal.
    *
-   * @throws io.grpc.StatusRuntimeException if it was encrypted with another key, or changed
+   * @throws io.grpc.StatusRuntimeException if the payload was encrypted with a different key, or
+   *     modified
    */
   Payload decrypt(Payload payload) {
     if (!payload.getMetadataOrDefault(ENCODING, ByteString.EMPTY).equals(ENCRYPTED)) return payload;
@@ -93,7 +96,7 @@ public final class PayloadKey {
     } catch (GeneralSecurityException | IllegalArgumentException | IOException e) {
       throw Status.FAILED_PRECONDITION
           .withDescription(
-              "a value at Temporal was encrypted with key %s, or is damaged; this group has key %s"
+              "a value stored in Temporal is damaged or was encrypted with key %s; this group's key is %s"
                   .formatted(
                       payload.getMetadataOrDefault(KEY_ID, ByteString.EMPTY).toStringUtf8(), id))
           .withCause(e)

@@ -16,11 +16,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Recoveries that wait for a person, and the answers to them (rule P10). */
+/** Lists the recoveries that are waiting for an operator, and delivers the answers (rule P10). */
 public final class Recoveries {
   private static final int MOST = 1000;
 
-  /** Both have workflow ids of the same form. */
+  /** Workflow types that ask an operator for approval. Both use the same id format. */
   private static final Set<String> ASKING =
       Set.of(Recover.class.getSimpleName(), RecoverRaft.class.getSimpleName());
 
@@ -31,9 +31,9 @@ public final class Recoveries {
   }
 
   /**
-   * A recovery that is running.
+   * A running recovery.
    *
-   * @param question the question that it waits for; empty if it continues by itself
+   * @param question the question that awaits an answer; empty if the recovery needs no input
    */
   public record Open(RunRow row, Optional<Recover.Question> question) {}
 
@@ -45,18 +45,18 @@ public final class Recoveries {
     return open;
   }
 
-  /** The question that the recovery of a volume waits for; empty if there is none. */
+  /** The pending question of a volume's recovery; empty if there is none. */
   public Optional<Recover.Question> question(String volume)
       throws RefusedException, UnreachableException {
     return question(find(volume));
   }
 
-  /** The recovery of a volume, unless it is over. */
+  /** The volume's open recovery, if any. */
   public Optional<Runs.Open> run(String volume) throws RefusedException, UnreachableException {
     return runs.open(find(volume).workflowId());
   }
 
-  /** If somebody started it in Temporal, it may have another id. */
+  /** A recovery started directly in Temporal may have a different id. */
   private RunKey find(String volume) throws RefusedException, UnreachableException {
     for (RunRow row : runs.list(Optional.of(volume), Runs.Which.OPEN, MOST))
       if (ASKING.contains(row.workflowType())) return row.run();
@@ -67,12 +67,12 @@ public final class Recoveries {
     try {
       return Optional.ofNullable(runs.stub(run).query("question", Recover.Question.class));
     } catch (WorkflowException | StatusRuntimeException e) {
-      return Optional.empty(); // No worker answers, or the run is over.
+      return Optional.empty(); // No worker responded, or the run has finished.
     }
   }
 
   /**
-   * @throws RefusedException if the recovery now asks something else, or nothing
+   * @throws RefusedException if the recovery is no longer asking this question
    */
   public void approve(Recover.Question question) throws RefusedException, UnreachableException {
     answer(question, new Recover.Answer(question.id(), true));

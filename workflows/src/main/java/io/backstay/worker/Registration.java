@@ -19,12 +19,10 @@ import io.temporal.worker.Worker;
 import io.temporal.worker.WorkflowImplementationOptions;
 import java.util.function.BooleanSupplier;
 
-/** Registers all workflows and activities with a worker. */
 final class Registration {
   /**
-   * Input that cannot be read fails the run. Any other exception of workflow code is a bug of
-   * Backstay. It does not fail the run: a long backup waits until a worker without the bug
-   * continues it.
+   * Unreadable input fails the run. Any other exception in workflow code is a Backstay bug. It does
+   * not fail the run, so a long backup can resume once the worker is fixed.
    */
   private static final WorkflowImplementationOptions OPTIONS =
       WorkflowImplementationOptions.newBuilder()

@@ -23,17 +23,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Implements {@link RoundActivities} with requests to Temporal. */
-final class Rounds implements RoundActivities {
+record Rounds(Time time) implements RoundActivities {
   private static final Logger LOG = LoggerFactory.getLogger(Rounds.class);
 
-  /** Each round takes over from the one before, so older ones only wait for their last runs. */
+  /** Earlier rounds to check. A few suffice, because each takes over its predecessor's queue. */
   private static final int EARLIER_MAX = 3;
-
-  private final Time time;
-
-  Rounds(Time time) {
-    this.time = time;
-  }
 
   @Override
   public Takeover takeOver(long startedMillis) {
@@ -61,7 +55,7 @@ final class Rounds implements RoundActivities {
     ForEachVolume round = client().newWorkflowStub(ForEachVolume.class, id);
     try {
       List<String> queued = round.queued();
-      // A round may wait for its last run for weeks, and each signal would add to its history.
+      // Signal only if needed: a round may stay open for weeks, and signals grow its history.
       if (!queued.isEmpty()) round.handOver();
       return queued;
     } catch (WorkflowException e) {

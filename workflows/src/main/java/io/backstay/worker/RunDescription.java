@@ -1,6 +1,7 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.activity.RefusalFailure;
 import io.backstay.workflow.RunStatus;
 import java.time.Instant;
 import java.util.List;
@@ -13,10 +14,10 @@ import java.util.Optional;
  * @param originalRunId id of the run before any reset; the operation ids at the servers begin with
  *     it (rule K3)
  * @param input the input without its grant
- * @param status its current step; empty if no worker answers, or the run has ended
- * @param waiting for each activity that failed and will be tried again: "waiting for a0 since
- *     02:13:07Z: connection refused (attempt 12)" (rule K4)
- * @param outcome present if the run is over
+ * @param status the run's current step; empty if no worker responds, or the run has ended
+ * @param waiting one entry for each failed activity that will be retried, such as "waiting for a0
+ *     since 02:13:07Z: connection refused (attempt 12)" (rule K4)
+ * @param outcome present if the run has finished
  */
 public record RunDescription(
     RunRow row,
@@ -29,9 +30,15 @@ public record RunDescription(
   /**
    * @param activity name of the activity
    * @param attempt number of the next attempt, at least 2
-   * @param since first failure or first attempt
+   * @param since time of the first failure or first attempt
+   * @param unanswered present if the cause is a server that does not respond
    */
-  public record Waiting(String activity, int attempt, Instant since, String cause) {
+  public record Waiting(
+      String activity,
+      int attempt,
+      Instant since,
+      String cause,
+      Optional<RefusalFailure.Unanswered> unanswered) {
     @Override
     public String toString() {
       return "%s since %s: %s (attempt %d)".formatted(activity, since, cause, attempt);

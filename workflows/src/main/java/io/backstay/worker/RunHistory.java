@@ -24,14 +24,13 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** Reads the result of a run from its last event. */
 final class RunHistory {
   private static final int CAUSES_MAX = 20;
 
   /**
-   * Length of a long poll that ends before the deadline of the request, so that the answer arrives
-   * in time. With a shorter deadline, Temporal does not wait at all, and a loop around it would
-   * spin.
+   * Temporal ends a long poll this long before the request's deadline, so that the response arrives
+   * in time. If the deadline is closer than this, Temporal does not wait at all, and a polling loop
+   * would spin.
    */
   private static final Duration ANSWERED_BEFORE_DEADLINE = Duration.ofSeconds(1);
 
@@ -46,7 +45,7 @@ final class RunHistory {
     this.time = time;
   }
 
-  /** Waits for the event that closes the run; empty if there is none in time. */
+  /** Waits for the event that closes the run; empty on timeout. */
   Optional<Outcome> await(RunKey run, Duration atMost) {
     long until = time.nanos() + atMost.toNanos();
     while (true) {
@@ -57,10 +56,7 @@ final class RunHistory {
     }
   }
 
-  /**
-   * One request. It may end early without an answer, because of Temporal or of the SDK's own
-   * deadline.
-   */
+  /** Makes one request. Temporal or the SDK's deadline may end it early with no result. */
   private Optional<HistoryEvent> lastEvent(RunKey run, long waitNanos) {
     GetWorkflowExecutionHistoryRequest asked =
         GetWorkflowExecutionHistoryRequest.newBuilder()
@@ -87,7 +83,7 @@ final class RunHistory {
     }
   }
 
-  /** If a reset ended a run, the run that continues its work. */
+  /** The run that continues this run's work, if this run was ended by a reset. */
   Optional<RunKey> resetOf(RunKey run) {
     Optional<LatestRun> was = LatestRun.find(temporal, namespace, run.workflowId(), run.runId());
     Optional<LatestRun> latest = LatestRun.find(temporal, namespace, run.workflowId(), "");
@@ -107,7 +103,7 @@ final class RunHistory {
           new Outcome.Terminated(
               run, last.getWorkflowExecutionTerminatedEventAttributes().getReason());
       case EVENT_TYPE_WORKFLOW_EXECUTION_TIMED_OUT ->
-          new Outcome.Terminated(run, "a time-out that was set when it was started");
+          new Outcome.Terminated(run, "it exceeded the timeout it was started with");
       default -> throw new IllegalStateException("%s ended with %s".formatted(run, last));
     };
   }
@@ -122,7 +118,7 @@ final class RunHistory {
     }
   }
 
-  /** The innermost refusal in the chain of causes; without one, the outermost message. */
+  /** The innermost refusal in the chain of causes; if there is none, the outermost message. */
   private Outcome failed(RunKey run, Failure failure) {
     Throwable thrown = converter.failureToException(failure);
     Outcome found =

@@ -11,12 +11,11 @@ import io.backstay.workflow.RunType;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Reads the input of a run from its first event. */
 final class RunInputs {
   private RunInputs() {}
 
-  /** Empty if the run's type is not one of ours, or its input is not valid. */
-  static Optional<RunInput> of(LatestRun run) {
+  /** Empty if the run is not a Backstay run or its input is invalid. */
+  static Optional<RunInput<?>> of(LatestRun run) {
     Optional<RunType> type = RunType.named(run.began().getWorkflowType().getName());
     if (type.isEmpty() || run.began().getInput().getPayloadsCount() == 0) return Optional.empty();
     try {
@@ -26,7 +25,7 @@ final class RunInputs {
     }
   }
 
-  /** The original JSON for people, without its grant. */
+  /** The original JSON for display, without the grant. */
   static JsonNode withoutGrant(LatestRun run) {
     if (run.began().getInput().getPayloadsCount() == 0) return MissingNode.getInstance();
     try {
@@ -43,7 +42,7 @@ final class RunInputs {
   }
 
   /** The static details of a run for the web UI, in Markdown. */
-  static String howToFollow(RunInput input) {
+  static String howToFollow(RunInput<?> input) {
     return """
     **%s**, started by the command line.
 

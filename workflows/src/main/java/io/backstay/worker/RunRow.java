@@ -11,9 +11,9 @@ import java.util.Set;
  * One line of {@code run list}.
  *
  * @param workflowType such as "FullBackup"
- * @param volume empty if neither the run's id nor its search attributes contain it
- * @param ended present if the run is over
- * @param flags reasons why it cannot continue
+ * @param volume empty if neither the run's id nor its search attributes name a volume
+ * @param ended present if the run has finished
+ * @param flags reasons why the run cannot continue
  */
 public record RunRow(
     RunKey run,
@@ -33,7 +33,7 @@ public record RunRow(
     TERMINATED,
     TIMED_OUT;
 
-    /** "timed out". */
+    /** The name in output, such as "timed out". */
     public String words() {
       return name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }

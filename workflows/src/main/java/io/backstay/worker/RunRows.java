@@ -40,19 +40,19 @@ import java.util.Set;
 
 /** Lists runs, and marks those that cannot continue (rule F3). */
 final class RunRows {
-  /** One failed task may be caused by a worker that died; three in a row are not. */
+  /** A crashed worker can explain one failed task, but not three in a row. */
   private static final int TASK_ATTEMPTS_FAILING = 3;
 
-  /** A poll lasts a minute. If a poller was not seen for longer, it is gone. */
+  /** A poll lasts one minute, so a poller that has not been seen for this long is gone. */
   private static final Duration POLLER_GONE_AFTER = Duration.ofSeconds(75);
 
   /** A polling worker takes a task immediately. */
   private static final Duration TASK_TAKEN_WITHIN = Duration.ofMinutes(1);
 
-  /** Number of runs that are searched for those of one volume. */
+  /** Number of runs to scan when filtering by volume. */
   private static final int SEARCHED_MAX = 1000;
 
-  /** Number of events that are searched, from the last one backwards. */
+  /** Number of events to search, starting from the newest. */
   private static final int EVENTS_SEARCHED = 20;
 
   private final WorkflowServiceStubs temporal;
@@ -69,8 +69,8 @@ final class RunRows {
   List<RunRow> list(Optional<String> volume, Runs.Which which, int most) {
     List<RunRow> rows = new ArrayList<>();
     for (WorkflowExecutionInfo info : infos(which, volume.isEmpty() ? most : SEARCHED_MAX)) {
-      Optional<String> its = volumeOf(info);
-      if (volume.isPresent() && !its.equals(volume)) continue;
+      Optional<String> found = volumeOf(info);
+      if (volume.isPresent() && !found.equals(volume)) continue;
       rows.add(row(info, flags(info)));
       if (rows.size() == most) break;
     }
@@ -87,7 +87,7 @@ final class RunRows {
     return infos(Runs.Which.OPEN, SEARCHED_MAX);
   }
 
-  /** All runs that do not continue by themselves. */
+  /** All runs that will not continue without intervention. */
   List<StuckRun> stuck() {
     List<StuckRun> stuck = new ArrayList<>();
     for (RunRow row : list(Optional.empty(), Runs.Which.OPEN, SEARCHED_MAX))
@@ -104,15 +104,15 @@ final class RunRows {
 
   private String found(RunKey run, StuckRun.Cause cause) {
     return switch (cause) {
-      case TASKS_FAIL -> "its workflow task fails: " + lastFailure(run);
-      case NOBODY_POLLS -> "no worker works for its task queue";
+      case TASKS_FAIL -> "its workflow task keeps failing: " + lastFailure(run);
+      case NOBODY_POLLS -> "no worker is polling its task queue";
       case NOBODY_TAKES_IT ->
-          "no worker takes it; perhaps it was pinned to a version of the worker in Temporal";
+          "no worker is picking it up; it may be pinned to a worker version in Temporal";
       case PAUSED -> "one of its activities is paused in Temporal";
     };
   }
 
-  /** The failure of its workflow task. The history contains only the first attempt. */
+  /** The failure of the run's workflow task. The history contains only the first attempt. */
   private String lastFailure(RunKey run) {
     return temporal
         .blockingStub()
@@ -146,7 +146,6 @@ final class RunRows {
     return infos(which == Runs.Which.OPEN ? "ExecutionStatus = 'Running'" : "", which, most);
   }
 
-  /** Newest first. */
   private List<WorkflowExecutionInfo> infos(String query, Runs.Which which, int most) {
     ListWorkflowExecutionsRequest.Builder asked =
         ListWorkflowExecutionsRequest.newBuilder()
@@ -161,7 +160,7 @@ final class RunRows {
     }
   }
 
-  /** The Java test server, which {@code demo} may use, supports only the older requests. */
+  /** The Java test server, which {@code demo} may use, supports only the older list requests. */
   private List<WorkflowExecutionInfo> ofTheTestServer(Runs.Which which, int most) {
     List<WorkflowExecutionInfo> infos =
         new ArrayList<>(
@@ -213,8 +212,8 @@ final class RunRows {
   }
 
   /**
-   * The volume of a run: from the memo, which a run has from its first step on; for an older run
-   * from the search attribute, or from an id of the command line such as full-backup/vol0.
+   * The volume of a run, taken from the memo, which is set in the run's first step. For an older
+   * run, falls back to the search attribute, or to a workflow id such as full-backup/vol0.
    */
   private static Optional<String> volumeOf(WorkflowExecutionInfo info) {
     Payload attribute =
@@ -280,7 +279,8 @@ final class RunRows {
           .map(PollerInfo::getLastAccessTime)
           .anyMatch(seen -> instant(seen).isAfter(oldest));
     } catch (StatusRuntimeException e) {
-      if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED) return true; // The test server.
+      if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED)
+        return true; // The test server does not implement this.
       throw e;
     }
   }

@@ -19,13 +19,13 @@ import java.util.Optional;
 
 /** Converts the times of a schedule to Temporal's format (rule S2). */
 final class RunTimes {
-  /** After an outage that was shorter than this, the missed run is made up. */
+  /** A missed run is started late if the outage was shorter than this. */
   private static final Duration MADE_UP_FOR = Duration.ofDays(7);
 
-  /** Runs that are due at the same time are spread over this time. */
+  /** Runs that are due at the same time are spread over this period. */
   private static final Duration SPREAD_MAX = Duration.ofSeconds(30);
 
-  /** For this many years, Temporal is told on which days clocks skip the time of a run. */
+  /** Temporal is told this many years in advance about clock changes that skip a run. */
   private static final int YEARS = 12;
 
   private static final Duration A_YEAR = Duration.ofDays(365);
@@ -36,10 +36,9 @@ final class RunTimes {
   private RunTimes() {}
 
   /**
-   * Returns exactly the form in which Temporal later returns the schedule, so that both can be
-   * compared.
+   * Uses exactly the form that Temporal later returns, so that the two can be compared.
    *
-   * @param since time at which the schedule was made
+   * @param since time at which the schedule was created
    */
   static ScheduleSpec spec(When when, Instant since) {
     ScheduleSpec.Builder spec = ScheduleSpec.newBuilder().setJitter(duration(spread(when)));
@@ -49,8 +48,9 @@ final class RunTimes {
             IntervalSpec.newBuilder()
                 .setInterval(duration(interval))
                 .setPhase(duration(Duration.ZERO)));
-        window.ifPresent(its ->
-            spec.addAllExcludeStructuredCalendar(outside(its)).setTimezoneName(its.zone().getId()));
+        window.ifPresent(dailyWindow ->
+            spec.addAllExcludeStructuredCalendar(outside(dailyWindow))
+                .setTimezoneName(dailyWindow.zone().getId()));
       }
       case When.Daily(LocalTime at, ZoneId zone, _) -> {
         spec.addStructuredCalendar(minutes(at.getHour(), at.getMinute(), at.getMinute(), 0))
@@ -63,8 +63,8 @@ final class RunTimes {
     return spec.build();
   }
 
-  private static com.google.protobuf.Duration duration(Duration its) {
-    return Durations.fromMillis(its.toMillis());
+  private static com.google.protobuf.Duration duration(Duration duration) {
+    return Durations.fromMillis(duration.toMillis());
   }
 
   private static Duration spread(When when) {
@@ -72,7 +72,7 @@ final class RunTimes {
     return part.compareTo(SPREAD_MAX) < 0 ? part : SPREAD_MAX;
   }
 
-  /** The time for which a missed run is made up. It ends with the window. */
+  /** How late a missed run may still start; never after the end of the window. */
   static Duration madeUpFor(When when) {
     if (when.window().isEmpty()) return MADE_UP_FOR;
     return when instanceof When.Daily daily
@@ -82,7 +82,6 @@ final class RunTimes {
         : SPREAD_MAX; // The next run comes soon.
   }
 
-  /** All minutes outside of the window. */
   private static List<StructuredCalendarSpec> outside(DailyWindow window) {
     int end = minute(window.to());
     int begin = minute(window.from());
@@ -100,8 +99,8 @@ final class RunTimes {
   }
 
   /**
-   * From one minute of the day to another. Needs a calendar per hour, because a calendar applies
-   * its minutes to all of its hours.
+   * Adds the range between two minutes of the day. Needs one calendar per hour, because a calendar
+   * applies its minutes to all of its hours.
    */
   private static void add(List<StructuredCalendarSpec> to, int begin, int end) {
     for (int at = begin; at < end; at = (at / MINUTES + 1) * MINUTES) {
@@ -110,7 +109,6 @@ final class RunTimes {
     }
   }
 
-  /** Every day, in these minutes of an hour. */
   private static StructuredCalendarSpec.Builder minutes(
       int hour, int first, int last, int lastSecond) {
     return StructuredCalendarSpec.newBuilder()

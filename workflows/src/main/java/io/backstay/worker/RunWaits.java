@@ -3,6 +3,7 @@ package io.backstay.worker;
 import com.google.protobuf.ByteString;
 import io.backstay.activity.LatestRun;
 import io.backstay.activity.OperationProgress;
+import io.backstay.activity.RefusalFailure;
 import io.backstay.workflow.RunPayloads;
 import io.temporal.api.enums.v1.EventType;
 import io.temporal.api.failure.v1.Failure;
@@ -13,6 +14,7 @@ import io.temporal.api.workflowservice.v1.GetWorkflowExecutionHistoryResponse;
 import io.temporal.client.ActivityWorkerShutdownException;
 import io.temporal.common.converter.DataConverter;
 import io.temporal.common.converter.DataConverterException;
+import io.temporal.failure.ApplicationFailure;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import java.time.Instant;
 import java.util.HashMap;
@@ -20,19 +22,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Shows the reasons why a run waits: activities that failed and will be repeated (rule K4). */
-final class RunWaits {
-  /** Our runs have some tens of events. The history of another run is not read to its end. */
+/** Shows why a run is waiting: activities that failed and will be retried (rule K4). */
+record RunWaits(WorkflowServiceStubs temporal, String namespace) {
+  /** Backstay runs have a few dozen events, so this limit affects only other workflows. */
   private static final int PAGES_MAX = 10;
 
-  private final WorkflowServiceStubs temporal;
-  private final String namespace;
   private static final DataConverter CONVERTER = RunPayloads.converter();
-
-  RunWaits(WorkflowServiceStubs temporal, String namespace) {
-    this.temporal = temporal;
-    this.namespace = namespace;
-  }
 
   List<RunDescription.Waiting> of(LatestRun run) {
     List<PendingActivityInfo> failing =
@@ -50,21 +45,24 @@ final class RunWaits {
                     .map(OperationProgress::failingSince)
                     .or(() -> Optional.ofNullable(scheduled.get(pending.getActivityId())))
                     .orElseGet(() -> RunRows.instant(pending.getLastStartedTime())),
-                message(pending.getLastFailure())))
+                message(pending.getLastFailure()),
+                CONVERTER.failureToException(pending.getLastFailure())
+                        instanceof ApplicationFailure failure
+                    ? RefusalFailure.unanswered(failure)
+                    : Optional.empty()))
         .toList();
   }
 
   /**
-   * Whether the activity makes no progress now. Temporal keeps its last failure even after a later
-   * attempt has resumed the work, so a heartbeat takes precedence.
+   * Whether the activity is currently stalled. Temporal keeps the last failure even after a retry
+   * has resumed the work, so a heartbeat takes precedence.
    */
   static boolean isWaiting(PendingActivityInfo pending) {
     return progress(pending)
-        .map(its -> its.failingSince() != null || its.waiting() != null)
+        .map(progress -> progress.failingSince() != null || progress.waiting() != null)
         .orElseGet(pending::hasLastFailure);
   }
 
-  /** The watcher's state from the last heartbeat. */
   private static Optional<OperationProgress> progress(PendingActivityInfo pending) {
     if (pending.getHeartbeatDetails().getPayloadsCount() == 0) return Optional.empty();
     try {
@@ -79,10 +77,7 @@ final class RunWaits {
     }
   }
 
-  /**
-   * The time when each activity was scheduled, by its id. Temporal's description has only the time
-   * of the last attempt.
-   */
+  /** When each activity was first scheduled, by id. Temporal describes only the last attempt. */
   private Map<String, Instant> scheduled(LatestRun run) {
     Map<String, Instant> times = new HashMap<>();
     ByteString page = ByteString.EMPTY;

@@ -22,6 +22,7 @@ import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowClientOptions;
 import io.temporal.client.WorkflowException;
 import io.temporal.client.WorkflowExecutionAlreadyStarted;
+import io.temporal.client.WorkflowNotFoundException;
 import io.temporal.client.WorkflowOptions;
 import io.temporal.client.WorkflowStub;
 import io.temporal.client.WorkflowTargetOptions;
@@ -36,50 +37,31 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Starts runs at Temporal and follows them. The command line uses this class. A typical command:
+ * Starts runs in Temporal and follows them. The module {@code client} builds its API on this class.
  *
- * <pre>{@code
- * try (Runs runs = Runs.connect(temporal, "backstay", "g12ab34cd", Time.system())) {
- *   Started started = runs.start(new FullBackup.Input("vol0", "100MiB/s", null));
- *   Optional<Outcome> outcome;
- *   do {
- *     outcome = runs.await(started, Duration.ofSeconds(1)); // UnreachableException: say so, go on
- *     runs.status(started.run()).ifPresent(this::showProgress);
- *   } while (outcome.isEmpty());
- *   switch (outcome.get()) {
- *     case Outcome.Completed done -> print(done.as(FullBackup.Result.class));
- *     case Outcome.Failed failed -> print(failed.refusal());
- *     ...
- *   }
- * }
- * }</pre>
- *
- * <p>Inputs are the {@code Input} records of the workflows; an {@link IllegalArgumentException} of
- * their constructors is a usage error. For the progress in bytes, send {@code Command.Watch} to the
- * server and operation that {@link #status} returns (rule K4). Safe for use by many threads. Every
- * method throws {@link UnreachableException} if Temporal does not answer within some seconds.
- * Nothing is changed then, unless the method says so, and the runs themselves continue.
+ * <p>Inputs are the {@code Input} records of the workflows; an {@link IllegalArgumentException}
+ * from their constructors is a usage error. For the progress in bytes, send {@code Command.Watch}
+ * to the server and operation that {@link #status} returns (rule K4). Thread-safe. Every method
+ * throws {@link UnreachableException} if Temporal does not respond within a few seconds. Unless the
+ * method says otherwise, nothing has changed in that case. Existing runs continue.
  */
 public final class Runs implements AutoCloseable {
   /** The only task queue of a group's workers. */
   public static final String TASK_QUEUE = "backstay";
 
-  /** Number of attempts, because the running run may end just when it is requested. */
+  /** Starting is retried, because an existing run may finish during the lookup. */
   private static final int START_TURNS_MAX = 3;
 
-  /**
-   * Long enough for a machine with forty threads for two processors, where the connection alone
-   * took ten seconds.
-   */
+  /** Long enough for forty threads on two CPUs, where just connecting took ten seconds. */
   private static final Duration ANSWER_WITHIN = Duration.ofSeconds(20);
 
-  /** Longer, because a query needs a running worker. */
+  /** Timeout for the status query, which needs a running worker. */
   private static final Duration STATUS_WITHIN = Duration.ofSeconds(5);
 
-  /** Short, for callers that only check if Temporal answers. */
+  /** A short timeout, for callers that only check whether Temporal responds. */
   private static final Duration SERVING_WITHIN = Duration.ofSeconds(5);
 
-  /** Maximum time until the client notices that Temporal is back after a long outage. */
+  /** Maximum delay before the client notices that Temporal is back after a long outage. */
   private static final Duration CONNECT_AGAIN_EVERY = Duration.ofSeconds(2);
 
   private final WorkflowServiceStubs temporal;
@@ -109,7 +91,7 @@ public final class Runs implements AutoCloseable {
   /**
    * Does not connect yet: the first call does that.
    *
-   * @param namespace of the group
+   * @param namespace the group's namespace
    * @param group id of the group; "" for a group that does not exist yet
    */
   public static Runs connect(TemporalAccess access, String namespace, String group, Time time) {
@@ -131,25 +113,22 @@ public final class Runs implements AutoCloseable {
         Optional.of(sockets), new GroupNamespace(temporal, namespace, access.owner(group)), time);
   }
 
-  /**
-   * Loads the classes that any connection needs. Call it in parallel with other work to make a
-   * short command faster.
-   */
+  /** Preloads the connection classes. Call it in the background to speed up a command. */
   public static void preload() {
     connect(TemporalAccess.open("127.0.0.1:1"), "preload", "", Time.system()).close();
   }
 
-  /** Uses stubs of the caller, which {@link #close} shuts down. */
+  /** Uses the caller's stubs, which {@link #close} shuts down. */
   static Runs on(WorkflowServiceStubs temporal, String namespace, Time time) {
     return on(new GroupNamespace(temporal, namespace, namespace), time);
   }
 
-  /** As above. */
+  /** Uses the namespace's stubs, which {@link #close} shuts down. */
   static Runs on(GroupNamespace space, Time time) {
     return new Runs(Optional.empty(), space, time);
   }
 
-  /** Returns if Temporal serves the namespace of the group now. */
+  /** Throws unless Temporal is currently serving the group's namespace. */
   public void requireServing() throws UnreachableException {
     try {
       temporal
@@ -157,8 +136,9 @@ public final class Runs implements AutoCloseable {
           .withDeadlineAfter(SERVING_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
           .describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(namespace).build());
     } catch (StatusRuntimeException e) {
-      if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED) return; // The test server.
-      throw unreachable("asking for namespace " + namespace, e);
+      if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED)
+        return; // The test server does not implement this.
+      throw unreachable("looking up namespace " + namespace, e);
     }
   }
 
@@ -174,7 +154,7 @@ public final class Runs implements AutoCloseable {
   }
 
   /**
-   * Checks the namespace, because two groups in one namespace would carry out each other's runs.
+   * Checks the namespace, because two groups in one namespace would execute each other's runs.
    *
    * @throws RefusedException {@code wrong-group} if the namespace belongs to another group
    */
@@ -182,12 +162,12 @@ public final class Runs implements AutoCloseable {
     try {
       space.requireOurs();
     } catch (StatusRuntimeException e) {
-      throw unreachable("asking for the namespace", e);
+      throw unreachable("looking up the namespace", e);
     }
   }
 
   /**
-   * Makes this Temporal ready for the group: namespace and search attributes.
+   * Prepares this Temporal server for the group: namespace and search attributes.
    *
    * @throws RefusedException {@code wrong-group} if the namespace belongs to another group
    */
@@ -202,8 +182,8 @@ public final class Runs implements AutoCloseable {
   }
 
   /**
-   * Lets no run begin at this Temporal before that time, and removes the schedules from it (rule
-   * N10). Runs that are open continue.
+   * Prevents runs from starting on this Temporal server before the given time, and removes the
+   * server's schedules (rule N10). Open runs continue.
    */
   public void leave(Instant until, Servers servers)
       throws RefusedException, IOException, InterruptedException {
@@ -215,22 +195,22 @@ public final class Runs implements AutoCloseable {
     schedules(servers).withdraw();
   }
 
-  private void requireStaying(RunInput input) throws RefusedException, UnreachableException {
-    if (!called("asking for the namespace", () -> space.isLeft(time.now()))) return;
+  private void requireStaying(RunInput<?> input) throws RefusedException, UnreachableException {
+    if (!called("looking up the namespace", () -> space.isLeft(time.now()))) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.WRONG_STATE, "the group is moving to another Temporal server")
             .attempted("start " + input.summary())
-            .found("'backstay temporal move' waits until the running work has ended")
-            .next("start it again when that command has ended"));
+            .found("'backstay temporal move' is waiting for running work to finish")
+            .next("start the run again after the move has finished"));
   }
 
   /**
-   * Starts a run under {@link RunInput#workflowId}, or attaches to the run with this id if its
-   * input is equal, apart from the grant (rule K2).
+   * Starts a run with the id {@link RunInput#workflowId}. If such a run is already open with the
+   * same input (ignoring the grant), attaches to it instead (rule K2).
    *
-   * @throws RefusedException {@code already-running} if the running one has another input
+   * @throws RefusedException {@code already-running} if the existing run has a different input
    */
-  public Started start(RunInput input) throws RefusedException, UnreachableException {
+  public Started start(RunInput<?> input) throws RefusedException, UnreachableException {
     requireOwnNamespace();
     requireStaying(input);
     for (int turn = 0; turn < START_TURNS_MAX; turn++) {
@@ -245,13 +225,14 @@ public final class Runs implements AutoCloseable {
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.ALREADY_RUNNING,
-                "runs %s start and end too fast to follow one".formatted(input.workflowId()))
+                "cannot attach to a run with id %s: these runs start and finish too quickly"
+                    .formatted(input.workflowId()))
             .attempted("start " + input.summary())
-            .next("backstay run list shows them"));
+            .next("to see these runs: backstay run list"));
   }
 
-  /** Empty if one is already running with this id. */
-  private Optional<Started> begin(RunInput input) throws UnreachableException {
+  /** Empty if a run with this id is already running. */
+  private Optional<Started> begin(RunInput<?> input) throws UnreachableException {
     WorkflowStub stub =
         client.newUntypedWorkflowStub(
             input.workflowType(),
@@ -273,21 +254,21 @@ public final class Runs implements AutoCloseable {
     }
   }
 
-  /** Somebody has scheduled it in Temporal for later, or for each night. */
-  private void requireBegun(RunInput input, LatestRun running) throws RefusedException {
+  /** Refuses if the existing run is scheduled in Temporal to start later. */
+  private void requireBegun(RunInput<?> input, LatestRun running) throws RefusedException {
     Instant begins =
         RunRows.instant(running.described().getWorkflowExecutionInfo().getExecutionTime());
     if (!begins.isAfter(time.now())) return;
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.ALREADY_RUNNING,
-                "%s is planned in Temporal, and begins later".formatted(input.workflowId()))
+                "%s is scheduled in Temporal to start later".formatted(input.workflowId()))
             .attempted("start " + input.summary())
-            .found("it begins at " + begins)
+            .found("it starts at " + begins)
             .next("cancel it: backstay run cancel " + input.workflowId()));
   }
 
-  private static Started attach(RunInput input, LatestRun running) throws RefusedException {
+  private static Started attach(RunInput<?> input, LatestRun running) throws RefusedException {
     Optional<String> hash = RunInputs.of(running).map(RunInput::inputHash);
     if (hash.equals(Optional.of(input.inputHash()))) {
       return new Started(key(running.execution()), Started.How.ATTACHED, input.inputHash());
@@ -295,19 +276,19 @@ public final class Runs implements AutoCloseable {
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.ALREADY_RUNNING,
-                "%s is running with another input".formatted(input.workflowId()))
+                "%s is already running with a different input".formatted(input.workflowId()))
             .attempted("start " + input.summary())
-            .found("input of the running one: " + RunInputs.withoutGrant(running))
+            .found("input of the existing run: " + RunInputs.withoutGrant(running))
             .next(
                 "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
                     .formatted(input.workflowId())));
   }
 
   /**
-   * Waits until the run is over, for a limited time; empty if it is still running. After a reset,
-   * it follows the run that continues the work. If the run ended with {@code already-running}, it
-   * follows the volume's holder if that has an equal input (rule K2). {@link Outcome#run} is the
-   * run that it followed.
+   * Waits a limited time for the run to finish; empty if it is still running. After a reset, waits
+   * for the run that continues the work. If the run ended with {@code already-running}, waits for
+   * the run that holds the volume, provided it has the same input (rule K2). {@link Outcome#run}
+   * identifies the run that produced the outcome.
    */
   public Optional<Outcome> await(Started started, Duration atMost) throws UnreachableException {
     Optional<Outcome> outcome = await(started.run(), atMost);
@@ -326,7 +307,7 @@ public final class Runs implements AutoCloseable {
         : Optional.of(failed);
   }
 
-  /** Like {@link #await(Started, Duration)}, but does not follow a holder. */
+  /** Like {@link #await(Started, Duration)}, but never switches to the run holding the volume. */
   public Optional<Outcome> await(RunKey run, Duration atMost) throws UnreachableException {
     try {
       Optional<Outcome> outcome = histories.await(run, atMost);
@@ -341,8 +322,8 @@ public final class Runs implements AutoCloseable {
   }
 
   /**
-   * Cancels the run. It stops the operations at the servers in a steady state, releases the volume
-   * and ends; {@link #await} returns that. Idempotent: a run that is over does not change.
+   * Cancels the run. The run then stops its operations cleanly, releases the volume and finishes;
+   * {@link #await} returns that outcome. Idempotent: a finished run is not affected.
    *
    * @throws RefusedException {@code not-found}
    */
@@ -377,12 +358,34 @@ public final class Runs implements AutoCloseable {
     return key(latest(workflowId, "").orElseThrow(() -> notFound(workflowId)).execution());
   }
 
-  /** The current step of a run; empty if no worker answers within some seconds. */
+  /**
+   * The workflow type of a run, such as "FullBackup".
+   *
+   * @throws RefusedException {@code not-found}
+   */
+  public String type(RunKey run) throws RefusedException, UnreachableException {
+    LatestRun found =
+        latest(run.workflowId(), run.runId()).orElseThrow(() -> notFound(run.workflowId()));
+    return found.described().getWorkflowExecutionInfo().getType().getName();
+  }
+
+  /** Terminates a run without any cleanup. The next run of its volume resumes the work. */
+  public void terminate(RunKey run, String reason) throws UnreachableException {
+    try {
+      stub(run).terminate(reason);
+    } catch (WorkflowNotFoundException e) {
+      // The run has already finished.
+    } catch (StatusRuntimeException | WorkflowException e) {
+      throw unreachable("terminating " + run.workflowId(), e);
+    }
+  }
+
+  /** The current step of a run; empty if no worker responds within a few seconds. */
   public Optional<RunStatus> status(RunKey run) throws UnreachableException {
     try {
       return Optional.ofNullable(stub(run).query("status", RunStatus.class));
     } catch (WorkflowException e) {
-      return Optional.empty(); // Nobody answers; the description contains the reason.
+      return Optional.empty(); // No worker responded; the description contains the reason.
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNAVAILABLE) {
         throw unreachable("asking " + run.workflowId(), e);
@@ -402,10 +405,10 @@ public final class Runs implements AutoCloseable {
   /**
    * A run that has not ended.
    *
-   * @param originalRunId run id in the ids of its operations (rule K3)
-   * @param input empty if the run is not one of Backstay
+   * @param originalRunId the run id used in the run's operation ids (rule K3)
+   * @param input empty if the run is not a Backstay run
    */
-  public record Open(RunKey run, String originalRunId, Optional<RunInput> input) {}
+  public record Open(RunKey run, String originalRunId, Optional<RunInput<?>> input) {}
 
   /** The latest run with a workflow id; empty if there is none, or if it has ended. */
   public Optional<Open> open(String workflowId) throws UnreachableException {
@@ -423,7 +426,7 @@ public final class Runs implements AutoCloseable {
     return describe(new RunKey(workflowId, ""));
   }
 
-  /** The same facts about a certain run with that workflow id. */
+  /** Describes a specific run rather than the latest run with its workflow id. */
   public RunDescription describe(RunKey wanted) throws RefusedException, UnreachableException {
     LatestRun latest =
         latest(wanted.workflowId(), wanted.runId())
@@ -443,12 +446,12 @@ public final class Runs implements AutoCloseable {
     }
   }
 
-  /** The reasons why a run waits: the part of {@link #describe} that changes all the time. */
+  /** Why a run is waiting. This is the part of {@link #describe} that changes frequently. */
   public List<RunDescription.Waiting> waiting(RunKey run) throws UnreachableException {
     Optional<LatestRun> found = latest(run.workflowId(), run.runId());
     if (found.isEmpty()) return List.of();
     return called(
-        "asking what %s waits for".formatted(run.workflowId()),
+        "checking what %s is waiting for".formatted(run.workflowId()),
         () -> new RunWaits(temporal, namespace).of(found.get()));
   }
 
@@ -464,7 +467,7 @@ public final class Runs implements AutoCloseable {
         "listing runs", () -> new RunRows(temporal, namespace, time).list(volume, which, most));
   }
 
-  /** The runs with a workflow id, newest first. A new one may be missing for a moment. */
+  /** The runs with a workflow id, newest first. A new run may appear with a short delay. */
   public List<RunRow> under(String workflowId, int most) throws UnreachableException {
     return called(
         "listing runs", () -> new RunRows(temporal, namespace, time).under(workflowId, most));
@@ -496,7 +499,7 @@ public final class Runs implements AutoCloseable {
   private static RefusedException notFound(String run) {
     return new RefusedException(
         Refusal.of(RefusalCode.NOT_FOUND, "there is no run '%s'".formatted(run.strip()))
-            .next("backstay run list shows all runs"));
+            .next("to see all runs: backstay run list"));
   }
 
   private UnreachableException unreachable(String attempted, Exception cause) {

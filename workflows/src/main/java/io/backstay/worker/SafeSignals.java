@@ -7,8 +7,9 @@ import io.temporal.workflow.Workflow;
 import org.slf4j.Logger;
 
 /**
- * Drops signals that a run cannot handle. Anybody may send one from Temporal's web UI, also without
- * its input, and an exception of the handler would stop the run for good (rule F3).
+ * Drops signals that a run cannot handle. Anyone can send a signal from Temporal's web UI, even
+ * without the required input, and an exception in the handler would stop the run permanently (rule
+ * F3).
  */
 final class SafeSignals extends WorkerInterceptorBase {
   private static final Logger LOG = Workflow.getLogger(SafeSignals.class);

@@ -23,18 +23,14 @@ import io.temporal.api.workflow.v1.NewWorkflowExecutionInfo;
 import java.io.IOException;
 
 /**
- * Converts a schedule from its record in the catalog to Temporal's form, and compares both. A round
- * starts even if the previous one is still open, and skips the volumes that are busy (rules S2,
- * G7).
+ * Converts a schedule from the catalog to Temporal's format, and compares the two. A round starts
+ * even if the previous one is still open, and skips the volumes that are busy (rules S2, G7).
  */
 final class ScheduleForm {
-  /**
-   * Memo field of the schedule with the group's id. It stays even if somebody changes the schedule
-   * in Temporal.
-   */
+  /** Name of the memo field with the group's id. It survives edits to the schedule in Temporal. */
   private static final String OWNER = "backstay-group";
 
-  /** Memo field of the schedule's runs with the version of the record. */
+  /** The memo field, set on each scheduled run, that holds the schedule record's version. */
   private static final String VERSION = "catalog-version";
 
   private ScheduleForm() {}
@@ -81,11 +77,12 @@ final class ScheduleForm {
             ScheduleState.newBuilder()
                 .setPaused(record.paused())
                 .setNotes(
-                    "Made by 'backstay schedule'. You can pause it here; other changes are undone"))
+                    "Created by 'backstay schedule'. You can pause it here; other changes are"
+                        + " reverted"))
         .build();
   }
 
-  /** The version of the record from which it was made; 0 if somebody else made it. */
+  /** The record version that the schedule was created from; 0 if Backstay did not create it. */
   static long version(Schedule there) {
     Payload version =
         there.getAction().getStartWorkflow().getMemo().getFieldsOrDefault(VERSION, NOTHING);
@@ -98,21 +95,21 @@ final class ScheduleForm {
     }
   }
 
-  /** Whether both do the same. It does not matter if one is paused. */
+  /** Whether the two schedules are equivalent, ignoring whether they are paused. */
   static boolean isSame(Schedule there, ScheduleRecord record) {
     return essence(there).equals(essence(of(record)));
   }
 
-  /** Removes notes for people, and fields that Temporal adds. */
+  /** Removes human-readable notes, and fields that Temporal adds. */
   private static Schedule essence(Schedule schedule) {
     NewWorkflowExecutionInfo run = schedule.getAction().getStartWorkflow();
-    NewWorkflowExecutionInfo.Builder its =
+    NewWorkflowExecutionInfo.Builder builder =
         run.toBuilder().clearHeader().clearUserMetadata().clearWorkflowTaskTimeout();
-    if (run.getWorkflowRunTimeout().equals(NO_TIME)) its.clearWorkflowRunTimeout();
-    if (run.getWorkflowExecutionTimeout().equals(NO_TIME)) its.clearWorkflowExecutionTimeout();
-    its.setTaskQueue(TaskQueue.newBuilder().setName(run.getTaskQueue().getName()));
+    if (run.getWorkflowRunTimeout().equals(NO_TIME)) builder.clearWorkflowRunTimeout();
+    if (run.getWorkflowExecutionTimeout().equals(NO_TIME)) builder.clearWorkflowExecutionTimeout();
+    builder.setTaskQueue(TaskQueue.newBuilder().setName(run.getTaskQueue().getName()));
     return schedule.toBuilder()
-        .setAction(ScheduleAction.newBuilder().setStartWorkflow(its))
+        .setAction(ScheduleAction.newBuilder().setStartWorkflow(builder))
         .setState(
             ScheduleState.newBuilder().setLimitedActions(schedule.getState().getLimitedActions()))
         .build();

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the schedules in Temporal equal to those in the catalog (rule S1). So they are restored if
+ * Keeps the schedules in Temporal in sync with the catalog (rule S1), so they are restored if
  * Temporal loses its database.
  */
 public final class Schedules {
@@ -37,12 +37,12 @@ public final class Schedules {
   }
 
   /**
-   * Makes the schedules in Temporal equal to those in the catalog. Changes that somebody made in
-   * Temporal are undone, except for a pause, which is copied to the catalog.
+   * Synchronizes the schedules in Temporal with the catalog. Changes made directly in Temporal are
+   * reverted, except for a pause, which is copied to the catalog.
    */
   public void reconcile() throws RefusedException, IOException, InterruptedException {
-    // The order matters: a schedule that is in Temporal and then not in the catalog was removed,
-    // and is not new.
+    // Read Temporal before the catalog, so that a newly added schedule is not mistaken for a
+    // removed one.
     Set<String> others = temporal.ours();
     for (ScheduleRecord record : catalog.all()) {
       others.remove(record.name());
@@ -60,7 +60,7 @@ public final class Schedules {
   public void withdraw() throws RefusedException, IOException, InterruptedException {
     Set<String> names = temporal.ours();
     for (ScheduleRecord record : catalog.all())
-      names.add(record.name()); // New ones are not listed.
+      names.add(record.name()); // Temporal lists new schedules with a delay.
     for (String name : names)
       if (temporal.find(name).filter(temporal::isOurs).isPresent()) temporal.remove(name);
   }
@@ -74,7 +74,7 @@ public final class Schedules {
       return;
     }
     if (!temporal.isOurs(found.get())) {
-      LOG.warn("schedule {} was made anew in Temporal: it is replaced", record.name());
+      LOG.warn("schedule {} was recreated directly in Temporal; replacing it", record.name());
       temporal.remove(record.name());
       temporal.create(record);
       return;
@@ -87,13 +87,13 @@ public final class Schedules {
       temporal.update(catalog.write(record.paused(isPaused, time.now())));
     } else if (!ScheduleForm.isSame(there, record) || isPaused != record.paused()) {
       if (isNewest || ScheduleForm.version(there) == 0)
-        LOG.warn("schedule {} was changed in Temporal: this is undone", record.name());
+        LOG.warn("schedule {} was changed in Temporal; reverting the change", record.name());
       temporal.update(record);
     }
   }
 
   /**
-   * @throws RefusedException {@code already-exists} if somebody made a schedule of that name in
+   * @throws RefusedException {@code already-exists} if someone created a schedule of that name in
    *     Temporal
    */
   public void requireFree(String name) throws RefusedException, UnreachableException {
@@ -102,11 +102,11 @@ public final class Schedules {
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.ALREADY_EXISTS,
-                "Temporal has a schedule of that name which Backstay did not make")
+                "Temporal already has a schedule with this name, and Backstay did not create it")
             .attempted("add schedule " + name)
             .next(
-                "take another name, or delete that one: backstay temporal schedule delete"
-                    + " --schedule-id "
+                "choose another name, or delete the existing schedule: backstay temporal"
+                    + " schedule delete --schedule-id "
                     + name));
   }
 
@@ -121,7 +121,7 @@ public final class Schedules {
     temporal.trigger(name);
   }
 
-  /** Starts the runs that would have begun between two times, one after the other. */
+  /** Executes, one at a time, the runs that would have started in the given period. */
   public void backfill(String name, Instant from, Instant to)
       throws RefusedException, UnreachableException {
     temporal.backfill(name, from, to);

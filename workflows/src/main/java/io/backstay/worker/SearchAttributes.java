@@ -32,8 +32,8 @@ final class SearchAttributes {
   }
 
   /**
-   * Registers the search attributes if they are missing. If that fails, it logs a warning and
-   * returns false: runs must not use them then.
+   * Registers any missing search attributes. On failure, logs a warning and returns false; runs
+   * must then not use the attributes.
    */
   boolean ensure() {
     try {
@@ -50,8 +50,8 @@ final class SearchAttributes {
       isRefused = true;
       LOG.atLevel(level)
           .log(
-              "the search attributes {} cannot be registered ({}): runs work without them, but"
-                  + " the web UI cannot find them by volume or server",
+              "cannot register the search attributes {} ({}): runs still work, but the web UI"
+                  + " cannot filter them by volume or server",
               Attributes.ALL.stream().map(key -> key.getName()).toList(),
               e.getMessage());
       return false;

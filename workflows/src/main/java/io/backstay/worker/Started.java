@@ -5,9 +5,9 @@ import java.util.Objects;
 /**
  * A running workflow that processes a given input.
  *
- * @param how whether this call started it, or found a run with the same input
- * @param inputHash of the input without its grant, so that {@link Runs#await} can follow the run to
- *     the one that holds the volume
+ * @param how whether the call started the run or attached to an existing run with the same input
+ * @param inputHash hash of the input without its grant, so that {@link Runs#await} can switch to
+ *     the run that holds the volume
  */
 public record Started(RunKey run, How how, String inputHash) {
   /** Whether this call started the run. */

@@ -37,19 +37,16 @@ import javax.net.ssl.SSLSession;
  * @param member certificate of this client; empty for an external Temporal server, which is called
  *     without TLS
  * @param name host name in the certificate of the server
- * @param payloadKey encrypts what the server stores; empty if it may read that
+ * @param payloadKey encrypts the payloads that the server stores; empty for no encryption
  */
 public record TemporalAccess(
     String address, Optional<Member> member, String name, Optional<PayloadKey> payloadKey) {
-  /**
-   * The host name in the certificate of the group's own Temporal server. No other member has it
-   * (rule N9).
-   */
+  /** A host name found only in the certificate of the group's own Temporal server (rule N9). */
   public static final String SERVER_NAME = "temporal";
 
   /**
-   * The certificate of a group member, and the only authorities that it trusts. These PEM files are
-   * read for each connection, so a renewed certificate needs no restart.
+   * The certificate of a group member, and the only authorities that the member trusts. These PEM
+   * files are read for each connection, so a renewed certificate needs no restart.
    */
   public record Member(Path certificate, Path key, Path authority) {}
 
@@ -65,14 +62,13 @@ public record TemporalAccess(
     this(address, member, SERVER_NAME, Optional.empty());
   }
 
-  /** For an external Temporal server, which everybody can use. */
+  /** For an external Temporal server, which requires no authentication. */
   public static TemporalAccess open(String address) {
     return new TemporalAccess(address, Optional.empty());
   }
 
-  /** The same connection, with encrypted values. */
-  TemporalAccess with(PayloadKey itsKey) {
-    return new TemporalAccess(address, member, name, Optional.of(itsKey));
+  TemporalAccess with(PayloadKey newKey) {
+    return new TemporalAccess(address, member, name, Optional.of(newKey));
   }
 
   /** Options with address and TLS; the caller adds the rest. */
@@ -80,9 +76,6 @@ public record TemporalAccess(
     return stubs(_ -> {});
   }
 
-  /**
-   * @param more further options for the channel
-   */
   WorkflowServiceStubsOptions.Builder stubs(Consumer<ManagedChannelBuilder<?>> more) {
     WorkflowServiceStubsOptions.Builder options =
         WorkflowServiceStubsOptions.newBuilder().setTarget(address);
@@ -97,8 +90,8 @@ public record TemporalAccess(
   }
 
   /**
-   * The owner of the group's namespace there. Clients with another key, or without one, are refused
-   * like another group.
+   * The owner id stored in the group's namespace. It includes the payload key's id, so a client
+   * without that key is refused as a member of another group.
    */
   String owner(String group) {
     return payloadKey.map(key -> "%s-encrypted-%s".formatted(group, key.id())).orElse(group);
@@ -107,19 +100,19 @@ public record TemporalAccess(
   /** The options for Temporal's own command line. */
   public Map<String, String> environment() {
     return member
-        .map(its ->
+        .map(value ->
             Map.of(
-                "TEMPORAL_TLS_CLIENT_CERT_PATH", its.certificate.toString(),
-                "TEMPORAL_TLS_CLIENT_KEY_PATH", its.key.toString(),
-                "TEMPORAL_TLS_SERVER_CA_CERT_PATH", its.authority.toString(),
+                "TEMPORAL_TLS_CLIENT_CERT_PATH", value.certificate.toString(),
+                "TEMPORAL_TLS_CLIENT_KEY_PATH", value.key.toString(),
+                "TEMPORAL_TLS_SERVER_CA_CERT_PATH", value.authority.toString(),
                 "TEMPORAL_TLS_SERVER_NAME", name))
         .orElse(Map.of());
   }
 
   /**
-   * A server in this process that accepts only operators and workers of the group, like members.go.
+   * An in-process server that accepts only the group's operators and workers, as members.go does.
    *
-   * @param port of the loopback interface
+   * @param port port on the loopback interface
    */
   public static NettyServerBuilder closedServer(int port, Member server) {
     SslContextBuilder builder =

@@ -21,12 +21,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLException;
 
-/**
- * Finds out what a Temporal server lacks for the runs of a group (rule N10). It changes nothing
- * there.
- */
+/** Checks that a Temporal server has everything a group's runs need (rule N10). Read-only. */
 public final class TemporalCheck implements AutoCloseable {
-  /** Older servers do not know the policy with which runs are started (rule K2). */
+  /** Older servers do not support the policy that Backstay uses to start runs (rule K2). */
   private static final int MINOR_MIN = 24;
 
   private static final Pattern VERSION = Pattern.compile("1\\.(\\d+)\\..*");
@@ -38,7 +35,7 @@ public final class TemporalCheck implements AutoCloseable {
   private final Path groupAuthority;
   private final List<Finding> findings = new ArrayList<>();
 
-  /** What is checked, in this order. */
+  /** The checks, in the order in which they run. */
   public enum Part {
     CONNECTION,
     VERSION,
@@ -68,7 +65,7 @@ public final class TemporalCheck implements AutoCloseable {
     this.space = new GroupNamespace(temporal, namespace, access.owner(group));
   }
 
-  /** One finding for each part, until one makes the next ones impossible. */
+  /** Returns one finding per part, stopping at a failure that makes further checks impossible. */
   public List<Finding> run() {
     findings.clear();
     try {
@@ -110,18 +107,20 @@ public final class TemporalCheck implements AutoCloseable {
     }
     String found = "%s: %s".formatted(access.address(), root.getMessage());
     if (e.getStatus().getCode() == Status.Code.PERMISSION_DENIED)
-      bad(Part.CONNECTION, found, "let clients with certificates of this group in: " + trusted());
+      bad(Part.CONNECTION, found, "allow clients with this group's certificates: " + trusted());
     else if (isTls)
       bad(
           Part.CONNECTION,
           found,
-          "one side refuses the certificate of the other. --ca must be the authority of the server, --name a name in its certificate (now %s); and %s"
+          "one side rejected the other's certificate. --ca must be the server's CA, --name (currently %s) must be a name in the server's certificate, and %s"
               .formatted(access.name(), trusted()));
     else
       bad(
           Part.CONNECTION,
           found,
-          "check that the server runs, its address, and the firewall; then that " + trusted());
+          "check that the server is running, its address is correct and no firewall blocks"
+              + " it; also, "
+              + trusted());
   }
 
   private String trusted() {
@@ -133,7 +132,10 @@ public final class TemporalCheck implements AutoCloseable {
     Matcher parts = VERSION.matcher(version);
     boolean isOld = parts.matches() && Integer.parseInt(parts.group(1)) < MINOR_MIN;
     if (isOld)
-      bad(Part.VERSION, "server " + version, "upgrade it to 1.%d or newer".formatted(MINOR_MIN));
+      bad(
+          Part.VERSION,
+          "server " + version,
+          "upgrade the server to 1.%d or newer".formatted(MINOR_MIN));
     else good(Part.VERSION, "server " + version);
   }
 
@@ -148,7 +150,7 @@ public final class TemporalCheck implements AutoCloseable {
         bad(
             Part.NAMESPACE,
             "%s belongs to group %s".formatted(name, owner.get()),
-            "choose another one: --namespace NAME");
+            "choose another namespace: --namespace NAME");
       else good(Part.NAMESPACE, name);
       return Optional.of(found);
     } catch (StatusRuntimeException e) {
@@ -156,14 +158,14 @@ public final class TemporalCheck implements AutoCloseable {
         bad(
             Part.NAMESPACE,
             "%s does not exist yet".formatted(name),
-            "'backstay temporal move' creates it. If the group may not do that, an administrator of the cluster types: temporal operator namespace create --namespace %s --retention %dd --data %s=%s"
+            "'backstay temporal move' creates it. If the group is not allowed to create namespaces, a cluster administrator must run: temporal operator namespace create --namespace %s --retention %dd --data %s=%s"
                 .formatted(
                     name, GroupNamespace.RETENTION.toDays(), GroupNamespace.OWNER, space.group()));
       else
         bad(
             Part.NAMESPACE,
             "%s: %s".formatted(name, e.getMessage()),
-            "let operators and workers of group %s use it, or choose another one: --namespace NAME"
+            "grant the operators and workers of group %s access to the namespace, or choose another one: --namespace NAME"
                 .formatted(space.group()));
       return Optional.empty();
     }
@@ -201,11 +203,12 @@ public final class TemporalCheck implements AutoCloseable {
       bad(
           Part.SEARCH_ATTRIBUTES,
           String.valueOf(e.getMessage()),
-          "runs work without them, but the web UI cannot find runs by volume or server");
+          "runs still work without the search attributes, but the web UI cannot filter runs"
+              + " by volume or server");
     }
   }
 
-  /** A signal to a run that does not exist needs the same permission as the start of one. */
+  /** Signalling a nonexistent run needs the same permission as starting a run. */
   private void permissions() {
     try {
       stub()
@@ -224,7 +227,7 @@ public final class TemporalCheck implements AutoCloseable {
         bad(
             Part.PERMISSIONS,
             String.valueOf(e.getMessage()),
-            "give operators and workers of group %s the right to write in namespace %s"
+            "grant the operators and workers of group %s write access to namespace %s"
                 .formatted(space.group(), space.name()));
     }
   }

@@ -36,13 +36,13 @@ import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
- * The schedules of a group in Temporal. People may change them there with any program, so this
- * class does not use the SDK, which cannot read everything that other programs write.
+ * The schedules of a group in Temporal. This class avoids the SDK, because users may edit schedules
+ * with other programs, and the SDK cannot read everything that those programs write.
  */
 public final class TemporalSchedules {
   private static final int PAGE = 200;
 
-  /** Limited, because Temporal answers only one request at a time for a new schedule. */
+  /** Retry limit. Temporal handles only one request at a time for a new schedule. */
   private static final int TRIES_MAX = 20;
 
   private static final Duration AGAIN_AFTER = Duration.ofMillis(250);
@@ -62,7 +62,8 @@ public final class TemporalSchedules {
    *
    * @param last start of its last run
    * @param lastRun its last run; empty if there was none
-   * @param missed number of runs that were never started, because Temporal was away for too long
+   * @param missed number of runs that were never started, because Temporal was unreachable for too
+   *     long
    */
   public record Found(
       boolean paused,
@@ -83,17 +84,17 @@ public final class TemporalSchedules {
       switch (e.getStatus().getCode()) {
         case ALREADY_EXISTS ->
             throw new RefusedException(
-                Refusal.of(RefusalCode.ALREADY_EXISTS, "a schedule of that name exists already")
+                Refusal.of(RefusalCode.ALREADY_EXISTS, "a schedule with that name already exists")
                     .attempted(attempted)
-                    .next("remove it first, or take another name"));
+                    .next("remove the existing schedule first, or choose another name"));
         case NOT_FOUND ->
             throw new RefusedException(
                 Refusal.of(RefusalCode.NOT_FOUND, "there is no schedule with this name")
                     .attempted(attempted)
-                    .next("backstay schedule list shows them"));
+                    .next("to see all schedules: backstay schedule list"));
         case INVALID_ARGUMENT ->
             throw new RefusedException(
-                Refusal.of(RefusalCode.BAD_INPUT, "Temporal does not accept the schedule")
+                Refusal.of(RefusalCode.BAD_INPUT, "Temporal rejected the schedule")
                     .attempted(attempted)
                     .found(found));
         default -> throw new UnreachableException(attempted + ": " + found, e);
@@ -118,7 +119,6 @@ public final class TemporalSchedules {
     }
   }
 
-  /** Creates the schedule from its record. */
   void create(ScheduleRecord record) throws RefusedException, UnreachableException {
     CreateScheduleRequest wanted =
         CreateScheduleRequest.newBuilder()
@@ -136,7 +136,6 @@ public final class TemporalSchedules {
     return Long.toHexString(time.random().nextLong());
   }
 
-  /** Changes the existing schedule to the content of the record. */
   void update(ScheduleRecord record) throws RefusedException, UnreachableException {
     UpdateScheduleRequest wanted =
         UpdateScheduleRequest.newBuilder()
@@ -148,10 +147,7 @@ public final class TemporalSchedules {
     asked("write schedule " + record.name(), stub -> stub.updateSchedule(wanted));
   }
 
-  /**
-   * The schedules that this group made, even if somebody changed them. New ones may be missing for
-   * a while.
-   */
+  /** Schedules created by this group, even if edited since. New ones may appear with a delay. */
   Set<String> ours() throws RefusedException, UnreachableException {
     Set<String> names = new TreeSet<>();
     ByteString page = ByteString.EMPTY;
@@ -170,7 +166,7 @@ public final class TemporalSchedules {
     return names;
   }
 
-  /** The schedule with that name, even if another program made it. */
+  /** The schedule with that name, even if another program created it. */
   Optional<DescribeScheduleResponse> find(String name)
       throws RefusedException, UnreachableException {
     DescribeScheduleRequest wanted =
@@ -218,7 +214,7 @@ public final class TemporalSchedules {
             .build());
   }
 
-  /** Starts the runs that would have begun between two times, one after the other. */
+  /** Executes, one at a time, the runs that would have started in the given period. */
   void backfill(String name, Instant from, Instant to)
       throws RefusedException, UnreachableException {
     patch(

@@ -6,7 +6,7 @@ import java.util.Objects;
  * The settings of a worker.
  *
  * @param access connection to Temporal
- * @param namespace of the group; created if it does not exist
+ * @param namespace the group's namespace; created if it does not exist
  * @param group id of the group, to which the namespace belongs
  * @param taskQueue {@link Runs#TASK_QUEUE} outside tests
  */
@@ -22,8 +22,7 @@ public record WorkerSettings(
     /** A Temporal server. */
     SERVER,
     /**
-     * The Java test server. It never releases the sticky queue of a dead worker, so no sticky queue
-     * is used.
+     * The Java test server. It never frees a dead worker's queue, so sticky queues are disabled.
      */
     TEST_SERVER
   }
@@ -36,7 +35,7 @@ public record WorkerSettings(
     Objects.requireNonNull(temporal, "temporal");
   }
 
-  /** A worker of a group at a Temporal server. */
+  /** Settings for a worker that connects to a real Temporal server. */
   public static WorkerSettings of(TemporalAccess access, String namespace, String group) {
     return new WorkerSettings(access, namespace, group, Runs.TASK_QUEUE, TemporalKind.SERVER);
   }

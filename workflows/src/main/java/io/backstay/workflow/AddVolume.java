@@ -19,37 +19,33 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/**
- * Begins the protection of a volume: writes its record to the catalog and adds it to its storage
- * and archives.
- */
+/** Starts protecting a volume: adds it to the catalog, its storage server and its archives. */
 @WorkflowInterface
 public interface AddVolume extends Run {
   /**
    * @param kind "plain" or "logged"
-   * @param device {@code [NODE:]/absolute/path} of the source; for a logged volume its data device,
-   *     or null for a file that the storage creates
-   * @param storage server name; null for the only storage on the device's node
+   * @param device {@code [NODE:]/absolute/path} of the source. For a logged volume this is the data
+   *     device, or null to have a file created
+   * @param storage server name; null for the only storage server on the device's host
    * @param archive server name; null to choose one
-   * @param sizeBytes size of a logged volume whose data file the storage creates, a multiple of
-   *     4096
-   * @param log absolute path of the log device of a logged volume; null for a file that the storage
-   *     creates
+   * @param sizeBytes size of a logged volume's new data file; must be a multiple of 4096
+   * @param log absolute path of the log device of a logged volume; null to have a file created
    * @param logBytes size of a new log file; null for an eighth of the volume
    * @param tailBytes memory for the newest writes; null for 64 MiB
    * @param onLogFull "overflow" (default if null) or "block"
-   * @param archives server names, the first is the primary; instead of {@code archive}
-   * @param proxies for the log, in order of preference; null for all proxies of the group, sorted
-   *     by name
-   * @param releaseOn servers that must have stored the log before the storage discards it: "proxy"
-   *     (default if null) or "archive"
-   * @param compression of the diffs: "snappy" (default if null), "zstd:3" and so on
-   * @param rateLimit of the log to the proxy, see {@link Rate}; null for none
-   * @param diffRateLimit of the diffs from a proxy to an archive, likewise
+   * @param archives server names, primary first; an alternative to {@code archive}
+   * @param proxies proxies for the log, in order of preference; null for all proxies of the group,
+   *     sorted by name
+   * @param releaseOn servers that must have stored the log before the storage server discards it:
+   *     "proxy" (default if null) or "archive"
+   * @param compression compression of the diffs: "snappy" (default if null), "zstd:3" and so on
+   * @param rateLimit maximum rate of the log to the proxy, see {@link Rate}; null for none
+   * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; null for none
    * @param cutInterval time between cuts in whole seconds, see {@link Span}; null for 5 s
-   * @param copies number of archives that store the volume; those that are not named are chosen
-   * @param spread "rack", "datacenter", another label, or "node": all these archives must differ in
-   *     it (rule R7); null if they need not
+   * @param copies number of archives that store the volume; any that are not named are chosen
+   *     automatically
+   * @param spread "node", or a label such as "rack" or "datacenter", whose value must differ for
+   *     each archive (rule R7); null for no constraint
    */
   record Input(
       String volume,
@@ -71,7 +67,7 @@ public interface AddVolume extends Run {
       String cutInterval,
       Integer copies,
       String spread)
-      implements RunInput {
+      implements RunInput<Result> {
     private static final int COPIES_MAX = 9;
 
     /** For a plain volume. */
@@ -83,7 +79,7 @@ public interface AddVolume extends Run {
 
     public Input {
       Names.require("volume", volume);
-      Objects.requireNonNull(kind, "no kind was given: write \"plain\" or \"logged\"");
+      Objects.requireNonNull(kind, "'kind' is missing: specify \"plain\" or \"logged\"");
       if (kind == VolumeKind.PLAIN) {
         Place.parse("device", device);
         if (Stream.of(
@@ -100,7 +96,7 @@ public interface AddVolume extends Run {
                 cutInterval)
             .anyMatch(Objects::nonNull))
           throw new IllegalArgumentException(
-              "a plain volume needs a device, and no size or log settings");
+              "a plain volume requires a device and does not accept a size or log settings");
       } else {
         if (device != null) Place.parse("device", device);
         checkSize(device, sizeBytes);
@@ -111,7 +107,7 @@ public interface AddVolume extends Run {
       if (storage != null) Names.require("server", storage);
       if (archive != null) Names.require("server", archive);
       if (archive != null && archives != null)
-        throw new IllegalArgumentException("give \"archives\" or \"archive\", not both");
+        throw new IllegalArgumentException("specify \"archives\" or \"archive\", not both");
       archives = names("archives", archives);
       proxies = names("proxies", proxies);
       checkCopies(archives, copies, spread);
@@ -121,12 +117,12 @@ public interface AddVolume extends Run {
       int named = archives == null ? 0 : archives.size();
       if (copies != null && (copies < Math.max(1, named) || copies > COPIES_MAX))
         throw new IllegalArgumentException(
-            "\"copies\" is a number from %d to %d, not %d"
+            "\"copies\" must be a number from %d to %d, not %d"
                 .formatted(Math.max(1, named), COPIES_MAX, copies));
       if (spread == null) return;
       Names.require("label", spread);
       if (Objects.requireNonNullElse(copies, named) < 2)
-        throw new IllegalArgumentException("\"spread\" needs 2 or more copies");
+        throw new IllegalArgumentException("\"spread\" requires at least 2 copies");
     }
 
     static List<String> names(String field, List<String> servers) {
@@ -134,7 +130,7 @@ public interface AddVolume extends Run {
       servers.forEach(server -> Names.require("server", server));
       if (servers.isEmpty() || servers.stream().distinct().count() != servers.size())
         throw new IllegalArgumentException(
-            "\"%s\" is a list of different servers, not %s".formatted(field, servers));
+            "\"%s\" must be a list of distinct servers, not %s".formatted(field, servers));
       return List.copyOf(servers);
     }
 
@@ -145,7 +141,7 @@ public interface AddVolume extends Run {
           || interval.toSeconds() < 1
           || interval.toSeconds() > LogPlan.CUT_SECONDS_MAX)
         throw new IllegalArgumentException(
-            "a cut interval is whole seconds, 1 to %d, not %s"
+            "the cut interval must be a whole number of seconds from 1 to %d, not %s"
                 .formatted(LogPlan.CUT_SECONDS_MAX, cutInterval));
       return Optional.of((int) interval.toSeconds());
     }
@@ -157,10 +153,10 @@ public interface AddVolume extends Run {
     private static void checkSize(String device, Long sizeBytes) {
       if ((device == null) == (sizeBytes == null))
         throw new IllegalArgumentException(
-            "give either a size or a data device for a logged volume");
+            "specify either a size or a data device for a logged volume");
       if (sizeBytes != null && (sizeBytes <= 0 || sizeBytes % LogLayout.LOG_BLOCK != 0))
         throw new IllegalArgumentException(
-            "the size of a logged volume is a multiple of %d, such as %d, not %d"
+            "the size of a logged volume must be a multiple of %d (for example, %d); got %d"
                 .formatted(LogLayout.LOG_BLOCK, nextSize(sizeBytes), sizeBytes));
     }
 
@@ -206,15 +202,15 @@ public interface AddVolume extends Run {
       return "add volume %s, %s, %s".formatted(volume, kind.word(), what);
     }
 
-    /** The name of the step in which that server adds the volume. */
+    /** The name of the step that adds the volume to the given server. */
     public static String step(String server) {
       return "add-volume/" + server;
     }
   }
 
   /**
-   * @param archives that store it, the primary one first
-   * @param proxies for its log; empty for a plain volume
+   * @param archives archives that store the volume, primary first
+   * @param proxies proxies for its log; empty for a plain volume
    */
   record Result(
       String volume,

@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reserve, plan, write the record, add the volume to storage and archives, release. If the run
- * fails or is cancelled, its changes are undone. If it is killed, the next start completes it.
+ * Reserves the volume, makes a plan, writes the record, adds the volume to the storage server and
+ * archives, and releases the reservation. A failed or cancelled run is rolled back. After a
+ * terminated run, a rerun completes the work.
  */
 public final class AddVolumeWorkflow extends StepwiseRun implements AddVolume {
   private final List<Order> taken = new ArrayList<>();
@@ -55,7 +56,7 @@ public final class AddVolumeWorkflow extends StepwiseRun implements AddVolume {
     }
   }
 
-  /** This loses nothing, because no server clears points without a grant. */
+  /** The rollback loses no data, because no server clears points without a grant. */
   private void undo(AddVolumePlan plan, long epoch) {
     steps.detached(() -> {
       for (Order order : taken.reversed()) forget(plan, order.server(), epoch);

@@ -11,12 +11,12 @@ import java.util.Optional;
 
 /**
  * Writes the diffs up to a point into the base image. Earlier points can no longer be restored, so
- * an operator has to approve it (rule U3).
+ * an operator has to approve the run (rule U3).
  */
 @WorkflowInterface
 public interface Apply extends Run {
   /**
-   * Exactly one of gid, at and label is given.
+   * Specify exactly one of gid, at and label.
    *
    * @param at selects the newest point that is valid for this time (rule M4)
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
@@ -24,7 +24,7 @@ public interface Apply extends Run {
    * @param archive server name; null for the volume's primary archive
    */
   record Input(String volume, Long gid, Instant at, String label, String maxGap, String archive)
-      implements RunInput {
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       new WhichPoint(gid, at, label, maxGap).requireNamed();
@@ -42,12 +42,12 @@ public interface Apply extends Run {
 
     @Override
     public String summary() {
-      return "apply of %s up to %s".formatted(volume, which());
+      return "apply diffs of %s up to %s".formatted(volume, which());
     }
   }
 
   /**
-   * @param gid of the new oldest point; less than requested if no diff ends exactly there
+   * @param gid gid of the new oldest point; less than requested if no diff ends exactly there
    * @param diffs number of diffs that were written into the base image
    * @param pointsDestroyed number of points that can no longer be restored
    */
@@ -63,7 +63,7 @@ public interface Apply extends Run {
   @WorkflowMethod(name = "Apply")
   Result run(Input input);
 
-  /** Makes the point the oldest one. */
+  /** Makes the selected point the oldest point. */
   final class Workflow extends SimpleRun implements Apply {
     public Workflow() {
       super(OperationKind.APPLY);

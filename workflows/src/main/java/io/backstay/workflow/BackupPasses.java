@@ -15,17 +15,16 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Reserve, plan, let the storage send the data, release. The image of a logged volume becomes a
- * point when its log has arrived, too (rule X4). If that log was lost, the backup runs again (rule
- * X5).
+ * Reserves the volume, makes a plan, tells the storage server to send the data, then releases the
+ * volume. The image of a logged volume becomes a point once the log written during the backup has
+ * also arrived (rule X4). If that log was lost, the backup runs again (rule X5).
  *
- * @param kind of the backup: full or hash
+ * @param kind kind of backup: full or hash
  */
 record BackupPasses(RunSteps steps, OperationKind kind) {
-  /** If log is discarded again and again, a person has to find out why. */
+  /** If log data is discarded repeatedly, an operator has to investigate. */
   private static final int PASSES_MAX = 3;
 
-  /** The result of one pass. */
   record Sent(FullBackupPlan plan, WorkResult.BackedUp done) {}
 
   /**
@@ -47,32 +46,29 @@ record BackupPasses(RunSteps steps, OperationKind kind) {
     }
   }
 
-  /** Empty if another pass may succeed. */
+  /** Empty if this pass failed but another pass may succeed. */
   private Optional<Sent> attempt(
       Function<PlanActivities, FullBackupPlan> planning, int pass, boolean last) {
     try {
       Sent sent = pass(planning, pass);
       if (isRestorable(sent, last)) return Optional.of(sent);
-      steps.notes().did("its log was discarded during the backup");
+      steps.notes().did("the volume's log was discarded during the backup");
     } catch (ApplicationFailure e) {
       if (last || !RefusalFailure.isOf(e, RefusalCode.SOURCE_GREW)) throw e;
-      steps.notes().did("its file has grown during the backup");
+      steps.notes().did("the volume's file grew during the backup");
     }
     return Optional.empty();
   }
 
-  /**
-   * Runs the backup; empty if the archive lacks nothing (rule H3), because an earlier run did the
-   * work.
-   */
+  /** Runs the backup; empty if an earlier run already sent all the data (rule H3). */
   Optional<WorkResult.BackedUp> runIfNeeded(Function<PlanActivities, FullBackupPlan> planning) {
     return runIfNeeded(planning, 1);
   }
 
   /**
-   * Called after a change of the target. The former target may have begun a later log before it
-   * became the standby. Then the newest point comes from that log, and the new target sends the
-   * differences (rule R8).
+   * Called after a target switch. The previous target may have started a newer log before it became
+   * the standby. In that case, the newest point comes from that log, so the new target must send
+   * the differences (rule R8).
    */
   static void afterSwitch(RunSteps steps, Function<PlanActivities, FullBackupPlan> planning) {
     new BackupPasses(steps, OperationKind.HASH_BACKUP).runIfNeeded(planning, PASSES_MAX + 2);
@@ -109,7 +105,7 @@ record BackupPasses(RunSteps steps, OperationKind kind) {
         : new Work.FullBackup(plan.archive(), plan.archiveAddress(), plan.bytesPerSecondMax());
   }
 
-  /** False if the point can never be restored, but another pass may succeed. */
+  /** Returns false if the point will never be restorable but another pass may succeed. */
   private boolean isRestorable(Sent sent, boolean last) {
     FullBackupPlan plan = sent.plan();
     if (plan.kind() == VolumeKind.PLAIN) return true;

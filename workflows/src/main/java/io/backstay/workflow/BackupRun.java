@@ -4,7 +4,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.policy.FullBackupPlan;
 import java.util.function.Function;
 
-/** A backup, followed by replications of its point to the replicas (rule H7). */
+/** Makes a backup, then copies the new point to the replicas (rule H7). */
 abstract class BackupRun extends StepwiseRun {
   private final OperationKind kind;
 
@@ -14,7 +14,7 @@ abstract class BackupRun extends StepwiseRun {
   }
 
   final BackupPasses.Sent backUp(
-      RunInput input, Function<PlanActivities, FullBackupPlan> planning) {
+      RunInput<?> input, Function<PlanActivities, FullBackupPlan> planning) {
     steps.begin(input);
     BackupPasses.Sent sent = new BackupPasses(steps, kind).run(planning);
     FullBackupPlan plan = sent.plan();

@@ -10,21 +10,21 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Makes another archive the primary one of a volume, without a restart of any server (rule R6).
- * Restores and backups use it from then on, unless another one is named.
+ * Makes another archive the primary of a volume, without restarting any server (rule R6). Restores
+ * and backups then use the new primary by default.
  */
 @WorkflowInterface
 public interface ChangePrimary extends Run {
   /**
    * @param to server name of the archive
-   * @param acceptGap whether the archive may lack points that another one has; null for false
+   * @param acceptGap whether to proceed if the archive lacks points that another archive has; null
+   *     for false
    */
-  record Input(String volume, String to, Boolean acceptGap) implements RunInput {
+  record Input(String volume, String to, Boolean acceptGap) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (to == null)
-        throw new IllegalArgumentException(
-            "to is missing: give the archive that becomes the primary one");
+        throw new IllegalArgumentException("'to' is missing: specify the new primary archive");
       Names.require("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
     }
@@ -46,10 +46,10 @@ public interface ChangePrimary extends Run {
   }
 
   /**
-   * @param before the former primary archive
-   * @param version of the volume's record
-   * @param gapSeconds how much older the newest point of the new primary archive was than that of
-   *     the other copies; null if not known
+   * @param before the previous primary archive
+   * @param version version of the volume's record
+   * @param gapSeconds how far the new primary archive lagged behind the other copies; null if not
+   *     known
    */
   record Result(String volume, String primary, String before, long version, Long gapSeconds) {}
 
@@ -57,9 +57,9 @@ public interface ChangePrimary extends Run {
   Result run(Input input);
 
   /**
-   * Reserve, plan, write the record, and send it to the new primary archive first (rule R6). All
-   * other archives get it with the next diffs (rule M3), even if they are away now. The next start
-   * completes an interrupted run.
+   * Reserves the volume, makes a plan, writes the record, and sends the record to the new primary
+   * archive first (rule R6). The other archives need not be reachable: they get the record with the
+   * next diffs (rule M3). A rerun completes an interrupted run.
    */
   final class Workflow extends StepwiseRun implements ChangePrimary {
     public Workflow() {

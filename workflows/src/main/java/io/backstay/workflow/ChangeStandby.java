@@ -12,32 +12,35 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Adds a second storage to a logged volume, or removes it (rule R8). Clients write to both storages
- * at once, as a software RAID 1 does. Only the log of the target goes to the archives.
+ * Adds or removes a logged volume's standby, a second storage server (rule R8). Clients write to
+ * both servers at once, as in software RAID 1. Only the target's log goes to the archives.
  */
 @WorkflowInterface
 public interface ChangeStandby extends Run {
   /**
-   * @param storage server name of the second storage
-   * @param device path of its data on that storage's node; null for a file that the storage creates
-   * @param remove true to end its service of the volume; null for false
-   * @param gone true if the server is lost for good, so that it is not asked; null for false
+   * @param storage name of the standby server
+   * @param device data path on the standby's host; null to let the standby create a file
+   * @param remove true to remove the standby; null for false
+   * @param gone true if the server is permanently lost and must not be contacted; null for false
    */
   record Input(String volume, String storage, String device, Boolean remove, Boolean gone)
-      implements RunInput {
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (storage == null)
-        throw new IllegalArgumentException("storage is missing: give the second storage");
+        throw new IllegalArgumentException(
+            "'storage' is missing: specify the standby storage server");
       Names.require("server", storage);
       remove = Objects.requireNonNullElse(remove, false);
       gone = Objects.requireNonNullElse(gone, false);
       if (device != null && !device.startsWith("/"))
         throw new IllegalArgumentException("device is not an absolute path: " + device);
       if (remove && device != null || !remove && gone)
-        throw new IllegalArgumentException("device is only for adding, gone only for removing");
+        throw new IllegalArgumentException(
+            "'device' applies only when adding, and 'gone' only when removing");
     }
 
     @Override
@@ -45,10 +48,7 @@ public interface ChangeStandby extends Run {
       return remove ? OperationKind.CLEAR_VOLUME : OperationKind.SET_VOLUME;
     }
 
-    /**
-     * Whether an approval is needed. It is not if the server is gone, because then no data are
-     * destroyed there.
-     */
+    /** No approval is needed if the server is gone, because no data is destroyed there. */
     @Override
     public boolean needsGrant() {
       return remove && !gone;
@@ -69,12 +69,17 @@ public interface ChangeStandby extends Run {
 
   /**
    * @param storage the standby
-   * @param device path of its data; null after a removal if nothing is left
-   * @param target server name of the storage whose log goes to the archives
-   * @param version of the volume's record
+   * @param device the standby's data path; null if the standby was removed and left no data
+   * @param target name of the storage server whose log goes to the archives
+   * @param version version of the volume's record
    */
   record Result(
-      String volume, String storage, String device, String target, boolean removed, long version) {
+      String volume,
+      String storage,
+      @Nullable String device,
+      String target,
+      boolean removed,
+      long version) {
     static Result of(StandbyPlan plan, Optional<String> device) {
       return new Result(
           plan.volume(),
@@ -90,9 +95,9 @@ public interface ChangeStandby extends Run {
   Result run(Input input);
 
   /**
-   * To add: write the record, add the volume at the standby, tell the target. To remove: clear the
-   * volume at the standby, write the record, tell the target. The next start completes an
-   * interrupted run.
+   * To add: write the record, add the volume at the standby, notify the target. To remove: clear
+   * the volume at the standby, write the record, notify the target. An interrupted run can be
+   * completed by rerunning it.
    */
   final class Workflow extends StepwiseRun implements ChangeStandby {
     private boolean named;
@@ -123,7 +128,7 @@ public interface ChangeStandby extends Run {
       if (!plan.there()) {
         String server = input.storage();
         var order = steps.order(server, "add/" + server, epoch, new Work.AddVolume(signed));
-        steps.carryOut(order, "adding it at " + server, WorkResult.VolumeAdded.class);
+        steps.carryOut(order, "adding the volume on " + server, WorkResult.VolumeAdded.class);
       }
       named = false;
       steps.tell(plan.record().storage(), epoch, signed);
@@ -139,14 +144,14 @@ public interface ChangeStandby extends Run {
         var order = steps.order(server, "clear/" + server, epoch, work);
         data =
             steps
-                .carryOut(order, "clearing it at " + server, WorkResult.VolumeCleared.class)
+                .carryOut(order, "clearing the volume on " + server, WorkResult.VolumeCleared.class)
                 .data();
       }
       steps.tell(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));
       return Result.of(plan, data);
     }
 
-    /** The standby refused the volume, so remove it from the record again. */
+    /** Removes the standby from the record after the standby has refused the volume. */
     private void forget(Input input) {
       Input gone = new Input(input.volume(), input.storage(), null, true, true);
       steps.reserved(

@@ -9,18 +9,18 @@ import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.ChildWorkflowOptions;
 import io.temporal.workflow.Workflow;
 
-/** A run that another one starts and waits for. For workflow code only. */
+/** Starts a child run and waits for it. For workflow code only. */
 final class ChildRun {
   private ChildRun() {}
 
-  /** Marks it as the only run that its parent waits for now, so that its progress is shown. */
-  static <R> R run(RunNotes notes, String id, RunInput input, Class<R> result) {
+  /** Runs the child as the parent's only current step, so that the child's progress is shown. */
+  static <R> R run(RunNotes notes, String id, RunInput<?> input, Class<R> result) {
     notes.at("running: " + input.summary(), id);
     return run(input.workflowType(), id, input.summary(), input, result);
   }
 
   /**
-   * @param input for the workflow type
+   * @param input the child's input
    * @throws TemporalFailure the failure of the child; {@code already-running} if another run has
    *     that id
    */

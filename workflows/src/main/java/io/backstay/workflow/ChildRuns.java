@@ -24,7 +24,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * One child workflow for each volume, a few at a time. If one fails, the others continue. For
+ * Runs one child workflow per volume, a few at a time. If one fails, the others continue. For
  * workflow code only.
  *
  * @param <R> result of one child
@@ -55,7 +55,7 @@ final class ChildRuns<R> {
     return done;
   }
 
-  /** By volume, of those that did not fail. */
+  /** The results of the children that did not fail, by volume. */
   Map<String, R> results() {
     return results;
   }
@@ -65,7 +65,6 @@ final class ChildRuns<R> {
     return nothingToDo;
   }
 
-  /** The reasons of failures, by volume. */
   Map<String, String> failed() {
     return failed;
   }
@@ -81,7 +80,7 @@ final class ChildRuns<R> {
         failed.size() < REASONS_MAX ? Summary.cut(reason, REASON_BYTES_MAX) : "see its run");
   }
 
-  /** Runs the children of a plan, a few at a time. Returns when all have ended. */
+  /** Runs the children of a plan, a few at a time. Returns when all have finished. */
   void run(ForEachPlan plan) {
     notes.at("running " + plan.words());
     Deque<Each> left = new ArrayDeque<>(plan.runs());
@@ -99,15 +98,15 @@ final class ChildRuns<R> {
     }
   }
 
-  /** Returns when the child has ended. Its outcome replaces an earlier one of the same volume. */
+  /** Returns when the child has finished. Its outcome replaces any earlier one for the volume. */
   void runOne(ForEachPlan plan, Each each, Map<String, Object> input) {
     String volume = each.volume();
     if (results.remove(volume) != null) done.remove(volume);
     try {
       String type = each.other() == null ? plan.run() : each.other();
-      R its = ChildRun.run(type, each.workflowId(), each.summary(), input, result);
-      results.put(volume, its);
-      (didSomething.test(its) ? done : nothingToDo).add(volume);
+      R value = ChildRun.run(type, each.workflowId(), each.summary(), input, result);
+      results.put(volume, value);
+      (didSomething.test(value) ? done : nothingToDo).add(volume);
     } catch (TemporalFailure e) {
       if (e instanceof CanceledFailure && isCancelled()) throw e;
       settle(volume, e);
@@ -116,8 +115,8 @@ final class ChildRuns<R> {
   }
 
   /**
-   * Waits for all, even if one fails. Otherwise a cancelled parent would end first, and Temporal
-   * would terminate children that are still stopping their operations.
+   * Waits for all children, even if one fails. Otherwise a cancelled parent would finish first, and
+   * Temporal would terminate children that are still stopping their operations.
    */
   static void awaitAll(List<Promise<Void>> children) {
     for (Promise<Void> child : children) child.getFailure();
@@ -129,7 +128,7 @@ final class ChildRuns<R> {
   }
 
   private void settle(String volume, Throwable cause) {
-    // A schedule may still replicate to an archive that has become the primary one.
+    // Not a failure: a schedule may still replicate to an archive that is now the primary.
     boolean isDone =
         RefusalFailure.isOf(cause, RefusalCode.LOG_UNBROKEN)
             || RefusalFailure.isOf(cause, RefusalCode.ALREADY_EXISTS);
@@ -139,7 +138,7 @@ final class ChildRuns<R> {
         && RefusalFailure.holder((ApplicationFailure) cause).isEmpty()) busy.add(volume);
   }
 
-  /** The parts "found" and "next" of a failure. The part "attempted" is known here. */
+  /** The "found" and "next" parts of a failure. The "attempted" part would be redundant. */
   static String reason(Throwable cause) {
     if (!(cause instanceof ApplicationFailure refused)) return String.valueOf(cause.getMessage());
     return RefusalFailure.refusal(refused)

@@ -8,30 +8,31 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Ends the protection of a volume and deletes all its points; an operator has to approve it (rule
- * U3). The data in the volume stay, unless the input says otherwise. For some days, {@link
- * Undelete} brings the volume back.
+ * Stops protecting a volume and deletes all its points. Requires operator approval (rule U3). The
+ * volume's data is kept unless the input says otherwise. For a few days, {@link Undelete} can
+ * recover the volume.
  */
 @WorkflowInterface
 public interface ClearVolume extends Run {
   /**
-   * @param deleteData true to delete also the data file of a logged volume, if Backstay created it;
+   * @param deleteData true to also delete the data file of a logged volume, if Backstay created it;
    *     null for false
    */
-  record Input(String volume, Boolean deleteData) implements RunInput {
+  record Input(String volume, Boolean deleteData) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (Boolean.FALSE.equals(deleteData)) deleteData = null;
     }
 
-    /** Keeps the data. */
+    /** Creates a request that keeps the data. */
     public Input(String volume) {
       this(volume, null);
     }
 
-    /** The work at each server. */
+    /** The work that each server performs. */
     public Work.ClearVolume work() {
       return new Work.ClearVolume(Optional.empty(), deleteData);
     }
@@ -49,9 +50,9 @@ public interface ClearVolume extends Run {
   }
 
   /**
-   * @param data present path of the volume's data on its storage's node; null if they were deleted,
-   *     or nobody ever wrote any
-   * @param recoverableUntil until then, the points can be brought back, and need their disk space;
+   * @param data current path of the volume's data on the storage host; null if the data was deleted
+   *     or never written
+   * @param recoverableUntil until this time, the points can be recovered and still use disk space;
    *     null if they are gone
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -59,8 +60,8 @@ public interface ClearVolume extends Run {
       String volume,
       long pointsDestroyed,
       long bytesFreed,
-      String data,
-      Instant recoverableUntil) {}
+      @Nullable String data,
+      @Nullable Instant recoverableUntil) {}
 
   @WorkflowMethod(name = "ClearVolume")
   Result run(Input input);

@@ -9,8 +9,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Reserve, plan, remove the volume from archives, storage and proxies, delete the record, release.
- * The record is deleted last, so the next start can complete an interrupted run.
+ * Under a reservation, removes the volume from the archives, storage server and proxies. The record
+ * is deleted last, so a rerun can complete an interrupted run.
  */
 public final class ClearVolumeWorkflow extends StepwiseRun implements ClearVolume {
   public ClearVolumeWorkflow() {
@@ -41,7 +41,7 @@ public final class ClearVolumeWorkflow extends StepwiseRun implements ClearVolum
       data = data.or(cleared::data);
       until = until.or(cleared::recoverableUntil);
     }
-    if (Names.isPutAside(plan.volume()))
+    if (Names.isSetAside(plan.volume()))
       return new Result(plan.volume(), points, bytes, null, null);
     String removing = "remove the record of " + plan.volume();
     steps.notes().at(removing);

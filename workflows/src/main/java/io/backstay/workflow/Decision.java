@@ -8,16 +8,13 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A question to a person, and the answer (rule P10). Only an answer to the current question is
+ * A question for an operator, and the answer (rule P10). Only an answer to the current question is
  * accepted. For workflow code only.
  */
 final class Decision {
   private static final Duration ANSWER_WITHIN = Duration.ofDays(30);
 
-  /**
-   * After this time, the servers are asked again, because somebody may have repaired the volume by
-   * hand.
-   */
+  /** How often to query the servers again, in case the volume was repaired manually. */
   private static final Duration LOOK_AGAIN = Duration.ofHours(1);
 
   private Recover.Question question;
@@ -27,8 +24,8 @@ final class Decision {
   /**
    * Waits for the answer.
    *
-   * @return whether the loss is accepted; false also if nobody has answered for weeks; empty if the
-   *     servers have to be asked again
+   * @return true if the loss is accepted; false if it is refused or nobody answers for weeks; empty
+   *     if the servers must be queried again
    */
   Optional<Boolean> ask(Recover.Question next) {
     boolean isSame = question != null && question.id().equals(next.id());
@@ -46,12 +43,11 @@ final class Decision {
     return answer == null ? question : null;
   }
 
-  /** Whether exactly this question was approved. */
   boolean approves(String id) {
     return answer != null && answer.approved() && answer.question().equals(id);
   }
 
-  /** Uses up the approval, which is valid for only one attempt. */
+  /** Consumes the approval, which is valid for only one attempt. */
   void use() {
     question = null;
     answer = null;
@@ -61,20 +57,21 @@ final class Decision {
     answer = given;
   }
 
-  /** Refuses an answer that does not fit the question. The run then still waits. */
+  /** Refuses an answer that does not match the question. The run keeps waiting. */
   void check(Recover.Answer given) {
     Recover.Question asked = question();
-    if (asked == null) throw refusal(RefusalCode.WRONG_STATE, "the recovery asks nothing now", "");
+    if (asked == null)
+      throw refusal(RefusalCode.WRONG_STATE, "the recovery has no pending question", "");
     if (given == null || given.question() == null || given.approved() == null)
       throw refusal(
           RefusalCode.BAD_INPUT,
-          "an answer is one JSON object with 'question' and 'approved'",
-          "the question is " + asked.id());
+          "an answer must be one JSON object with 'question' and 'approved'",
+          "the pending question has id " + asked.id());
     if (!given.question().equals(asked.id()))
       throw refusal(
           RefusalCode.VERSION_CONFLICT,
-          "the recovery does not ask that now",
-          "the question is %s: %s".formatted(asked.id(), asked.finding()));
+          "that is not the recovery's pending question",
+          "the pending question has id %s: %s".formatted(asked.id(), asked.finding()));
   }
 
   private static RuntimeException refusal(RefusalCode code, String message, String found) {
@@ -82,6 +79,8 @@ final class Decision {
         Refusal.of(code, message)
             .attempted("answer a recovery")
             .found(found)
-            .next("'backstay recover list' shows what is asked, 'recover approve' answers it"));
+            .next(
+                "run 'backstay recover list' to see the question and 'backstay recover"
+                    + " approve' to answer it"));
   }
 }

@@ -8,18 +8,16 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
-/**
- * Deletes one point, but never the newest one or a held one; an operator has to approve it (rules
- * L10, U3).
- */
+/** Deletes a point that is neither held nor the newest. Needs operator approval (rules L10, U3). */
 @WorkflowInterface
 public interface DeletePoint extends Run {
-  record Input(String volume, Long gid) implements RunInput {
+  record Input(String volume, Long gid) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (gid == null)
-        throw new IllegalArgumentException("gid is missing: give the gid of a point");
+        throw new IllegalArgumentException("'gid' is missing: specify the gid of a restore point");
       if (gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
     }
 
@@ -40,9 +38,9 @@ public interface DeletePoint extends Run {
   }
 
   /**
-   * @param recoverableUntil until then, it can be brought back, and needs its disk space
+   * @param recoverableUntil until this time, the point still uses disk space and can be undeleted
    */
-  record Result(String volume, long gid, long bytesFreed, Instant recoverableUntil) {}
+  record Result(String volume, long gid, long bytesFreed, @Nullable Instant recoverableUntil) {}
 
   @WorkflowMethod(name = "DeletePoint")
   Result run(Input input);

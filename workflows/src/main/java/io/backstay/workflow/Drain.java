@@ -10,26 +10,27 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Moves all volumes away from a server, a few at a time, so that it can be switched off (rule R9).
- * If a volume fails, the others continue. The next run continues with the rest.
+ * Moves all volumes off a server, a few at a time, so that the server can be shut down (rule R9).
+ * If one volume fails, the others continue. The next run handles the remaining volumes.
  */
 @WorkflowInterface
 public interface Drain extends Run {
   /**
    * @param server name of the server to be drained
    * @param to name of the server that takes over; null to choose one
-   * @param acceptGap whether to continue without data that only this server has; null for false
+   * @param acceptGap whether to continue without data that only the drained server has; null for
+   *     false
    */
-  record Input(String server, String to, Boolean acceptGap) implements RunInput {
+  record Input(String server, String to, Boolean acceptGap) implements RunInput<Result> {
     public Input {
       if (server == null)
-        throw new IllegalArgumentException("server is missing: give the server to be drained");
+        throw new IllegalArgumentException("'server' is missing: specify the server to drain");
       Names.require("server", server);
       if (to != null) Names.require("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
     }
 
-    /** All volumes, because which of them depend on the server is found out later. */
+    /** All volumes, because the ones that depend on the server are only determined later. */
     @Override
     public String volume() {
       return "*";
@@ -47,7 +48,7 @@ public interface Drain extends Run {
 
     @Override
     public String summary() {
-      return "move all volumes away from " + server;
+      return "move all volumes off " + server;
     }
   }
 

@@ -15,24 +15,20 @@ import java.util.List;
 
 /** The steps of {@link DrainVolume}. For workflow code only. */
 final class DrainSteps {
-  /**
-   * Long enough for a server that is being restarted. After that, the other volumes should not have
-   * to wait.
-   */
+  /** Long enough for a server restart, but limited so that other volumes are not held up. */
   private static final int WAITS_MAX = 30;
 
   private static final Duration WAIT = Duration.ofSeconds(10);
 
   private DrainSteps() {}
 
-  /** Starts a separate run for the step. */
   static void run(RunSteps steps, DrainPlan plan, DrainVolume.Input input) {
-    RunInput run = run(plan, input);
+    RunInput<?> run = run(plan, input);
     String id = input.workflowId() + "/" + run.kindOfRun().word();
     try {
       ChildRun.run(steps.notes(), id, run, Object.class);
     } catch (TemporalFailure e) {
-      // The proxies had the data that seemed to be missing.
+      // The data that seemed to be missing was still on the proxies.
       if (!RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
     }
     steps.notes().did(plan.words());
@@ -47,7 +43,7 @@ final class DrainSteps {
     Workflow.sleep(WAIT);
   }
 
-  /** Makes another archive the primary one, even if it lacks points; a backup follows. */
+  /** Makes another archive the primary, even if it lacks points; a backup follows. */
   static void takeOver(RunSteps steps, DrainPlan plan) {
     String volume = plan.volume();
     steps.reserved(
@@ -64,9 +60,7 @@ final class DrainSteps {
         });
   }
 
-  /**
-   * The storage and the primary archive use the new record immediately. The others get it later.
-   */
+  /** The storage server and primary archive get the new record now; other servers get it later. */
   static void tell(RunSteps steps, DrainPlan plan, long epoch, Signed signed, String step) {
     ProtectionRecord record = plan.record();
     for (String server : List.of(record.storage(), record.primary()))
@@ -78,7 +72,7 @@ final class DrainSteps {
           "that %s does not need %s".formatted(plan.volume(), plan.leaving()));
   }
 
-  private static RunInput run(DrainPlan plan, DrainVolume.Input input) {
+  private static RunInput<?> run(DrainPlan plan, DrainVolume.Input input) {
     String volume = plan.volume();
     return switch (plan.step()) {
       case SYNCHRONIZE -> new Synchronize.Input(volume, plan.to(), null, null);

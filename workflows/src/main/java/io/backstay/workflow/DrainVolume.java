@@ -13,21 +13,24 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Moves one volume away from an archive or a proxy while it is used (rule R9). The server keeps its
- * copy of the volume, but nothing depends on it any more.
+ * Moves one volume off an archive or a proxy while the volume is in use (rule R9). The server keeps
+ * its copy of the volume, but that copy is no longer needed.
  */
 @WorkflowInterface
 public interface DrainVolume extends Run {
   /**
    * @param server name of the server to be drained
-   * @param to name of the server that takes over; null for one that already has the volume
-   * @param acceptGap whether to continue without data that only this server has; null for false
+   * @param to name of the server that takes over; null to pick a server that already has the volume
+   * @param acceptGap whether to continue without data that only the drained server has; null for
+   *     false
    */
-  record Input(String volume, String server, String to, Boolean acceptGap) implements RunInput {
+  record Input(String volume, String server, String to, Boolean acceptGap)
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (server == null)
-        throw new IllegalArgumentException("server is missing: give the server to be left");
+        throw new IllegalArgumentException(
+            "'server' is missing: specify the server to move the volume off");
       Names.require("server", server);
       if (to != null) Names.require("server", to);
       acceptGap = Objects.requireNonNullElse(acceptGap, false);
@@ -49,7 +52,7 @@ public interface DrainVolume extends Run {
 
     @Override
     public String summary() {
-      return "move %s away from %s".formatted(volume, server);
+      return "move %s off %s".formatted(volume, server);
     }
   }
 
@@ -61,11 +64,9 @@ public interface DrainVolume extends Run {
   @WorkflowMethod(name = "DrainVolume")
   Result run(Input input);
 
-  /**
-   * Plans the next step and carries it out, until nothing is left to do (see {@link DrainPlan}).
-   */
+  /** Plans the next step and executes it, until nothing is left to do (see {@link DrainPlan}). */
   final class Workflow extends StepwiseRun implements DrainVolume {
-    /** Usually, there are five steps. Other runs may change the volume in between. */
+    /** A drain usually takes five steps, but other runs may change the volume in between. */
     private static final int STEPS_MAX = 20;
 
     private int waits;
@@ -94,14 +95,17 @@ public interface DrainVolume extends Run {
         }
       }
       throw RefusalFailure.of(
-          Refusal.of(RefusalCode.WRONG_STATE, input.volume() + " is changed by others all the time")
+          Refusal.of(
+                  RefusalCode.WRONG_STATE,
+                  input.volume() + " is repeatedly being changed by other runs")
               .attempted(input.summary())
-              .next("backstay run list shows their runs; then repeat the command"));
+              .next(
+                  "wait for those runs to finish (see backstay run list), then rerun the command"));
     }
 
     /**
-     * Waits for the evidence. Then it removes the server from the record, unless the volume needs
-     * the server again.
+     * Waits for proof that the archives have all writes, then removes the server from the record,
+     * unless the volume needs the server again.
      */
     private void leave(Input input, DrainPlan plan, String step) {
       if (!plan.provenBy().isEmpty()) steps.prove(plan.record(), plan.provenBy(), step);

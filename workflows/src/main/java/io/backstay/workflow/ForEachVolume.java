@@ -18,24 +18,24 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Starts the same run for each of several volumes, a few at a time. Schedules use it. If the run of
- * a volume fails or waits, the others continue (rule G7).
+ * Starts the same run for each of several volumes, a few at a time. Used by schedules. If one
+ * volume's run fails or waits, the others continue (rule G7).
  */
 @WorkflowInterface
 public interface ForEachVolume extends Run {
   /**
-   * @param volumes names, separated by commas; {@code *} stands for any characters
+   * @param volumes names, separated by commas; {@code *} matches any characters
    * @param run workflow type, such as {@code Replicate}
-   * @param with further fields of its input, the same for all volumes; null for none
-   * @param atOnce number of volumes that each server works on at the same time; null for 4
-   * @param rest set only by a run that this one continues: the volumes that it did not reach
+   * @param with additional input fields for that workflow, the same for all volumes; null for none
+   * @param atOnce number of concurrent volumes per server; null for 4
+   * @param rest the volumes that the preceding run did not reach; set only in a continuation run
    */
   record Input(
       String volumes, String run, Map<String, Object> with, Integer atOnce, List<String> rest)
-      implements RunInput {
+      implements RunInput<Result> {
     public static final int AT_ONCE_MAX = 64;
 
-    /** Runs that may start without a person: none of them needs an operator's grant. */
+    /** Run types that may start unattended, because they need no operator's grant. */
     public static final Set<String> RUNS =
         Set.of(
             "ChangePrimary",
@@ -51,26 +51,28 @@ public interface ForEachVolume extends Run {
 
     private static final int CHARACTERS_MAX = 64 * 1024;
 
-    /** Temporal's own limit of an id is 1000. */
+    /** Temporal itself limits an id to 1000 characters. */
     private static final int ID_CHARACTERS_MAX = 800;
 
     public Input {
       if (volumes == null || volumes.isBlank())
-        throw new IllegalArgumentException("volumes is missing: give names of volumes");
+        throw new IllegalArgumentException("'volumes' is missing: specify the volume names");
       if (volumes.length() > CHARACTERS_MAX)
         throw new IllegalArgumentException(
-            "volumes has more than %d characters: use '*' for any characters"
+            "'volumes' has more than %d characters: use '*' as a wildcard"
                 .formatted(CHARACTERS_MAX));
       if (run == null || !RUNS.contains(run))
         throw new IllegalArgumentException(
-            "run '%s' is not one of %s"
+            "'run' is '%s', but must be one of %s"
                 .formatted(run, String.join(", ", RUNS.stream().sorted().toList())));
       with = with == null ? Map.of() : withoutNulls(with);
       if (with.containsKey("volume"))
-        throw new IllegalArgumentException("do not give a volume in 'with': use 'volumes'");
+        throw new IllegalArgumentException(
+            "do not specify a volume in 'with'; use 'volumes' instead");
       if (atOnce != null && (atOnce < 1 || atOnce > AT_ONCE_MAX))
         throw new IllegalArgumentException(
-            "from 1 to %d volumes can run at once, not %d".formatted(AT_ONCE_MAX, atOnce));
+            "the number of concurrent volumes must be between 1 and %d; got %d"
+                .formatted(AT_ONCE_MAX, atOnce));
       rest = rest == null ? null : List.copyOf(rest);
     }
 
@@ -82,17 +84,14 @@ public interface ForEachVolume extends Run {
       this(volumes, run, with, null);
     }
 
-    /** Removes null values, which mean the default, as in the input of a single run. */
+    /** Removes null values. As in the input of a single run, null means the default. */
     private static Map<String, Object> withoutNulls(Map<String, Object> given) {
       Map<String, Object> values = new TreeMap<>(given);
       values.values().removeIf(Objects::isNull);
       return Collections.unmodifiableMap(values);
     }
 
-    /**
-     * Leaves out volumes for which the run is impossible: an archive can only become the primary
-     * one if it has a copy.
-     */
+    /** Omits volumes to which the run does not apply, e.g. those missing at the new primary. */
     public Set<String> among(Map<String, ProtectionRecord> volumes) {
       if (!run.equals("ChangePrimary") || !(with.get("to") instanceof String to))
         return volumes.keySet();
@@ -105,12 +104,12 @@ public interface ForEachVolume extends Run {
     /** The input of the run for one volume. */
     public Map<String, Object> fields(String volume) {
       Map<String, Object> fields = new TreeMap<>(with);
-      fields.remove(RetentionSchedules.AUTOMATIC); // It only selects the volumes.
+      fields.remove(RetentionSchedules.AUTOMATIC); // This field only selects the volumes.
       fields.put("volume", volume);
       return fields;
     }
 
-    /** All volumes together. */
+    /** This run covers all volumes. */
     @Override
     public String volume() {
       return volumes;
@@ -134,8 +133,9 @@ public interface ForEachVolume extends Run {
 
   /**
    * @param nothingToDo volumes for which there was nothing to do
-   * @param skipped volumes that a schedule left to their earlier run or to its next round
-   * @param failed the reasons by volume; only a run that continues another one returns any
+   * @param skipped volumes that were left to a run already in progress, or to the schedule's next
+   *     round
+   * @param failed the failure reasons by volume; returned only by a continuation run
    */
   record Result(
       String run,
@@ -149,13 +149,15 @@ public interface ForEachVolume extends Run {
     }
   }
 
-  /** Fails if the run of any volume fails. The failure lists these volumes with the reasons. */
+  /** Fails if any volume's run fails. The failure lists the failed volumes and the reasons. */
   @WorkflowMethod(name = "ForEachVolume")
   Result run(Input input);
 
   @QueryMethod(name = "queued", description = "the volumes whose runs have not started yet")
   List<String> queued();
 
-  @SignalMethod(name = "handOver", description = "from the next round: start no more runs")
+  @SignalMethod(
+      name = "handOver",
+      description = "sent by the next round to stop this round from starting more runs")
   void handOver();
 }

@@ -28,26 +28,26 @@ import java.util.stream.Stream;
  *
  * <p><b>Rounds overlap.</b> A schedule starts a round whenever one is due. The new round takes over
  * the queue of the previous one and puts those volumes first, so that every volume gets its turn
- * even if a round takes longer than the interval. It skips volumes whose earlier run is still open.
- * The previous round ends with the last run that it started.
+ * even if a round takes longer than the interval. The new round skips volumes whose earlier run is
+ * still open. The previous round finishes when all its runs have finished.
  *
  * <p><b>The history is bounded.</b> After {@link #STEPS_MAX} steps, a child of the same type
  * continues with the rest of the queue (rule G9). Temporal's continue-as-new would lose the results
  * of the runs that are still open.
  */
 public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachVolume {
-  /** Each child and each look at the open runs is a step, and adds about ten events. */
+  /** Each child and each poll of the open runs is a step, and adds about ten events. */
   private static final int STEPS_MAX = 250;
 
   private static final Duration LOOK_SOONEST = Duration.ofSeconds(3);
   private static final Duration LOOK_LATEST = Duration.ofSeconds(30);
 
-  /** A machine that stops again during each backup is not waited for. */
+  /** Limits the retries for a VM that stops during every backup. */
   private static final int REPEATS_MAX = 3;
 
   private static final String BEHIND =
-      "the virtual machine was stopped or started during the backup, so the points of its disks"
-          + " are of different moments. Next: repeat the backup";
+      "the virtual machine was stopped or started during the backup, so its disks were"
+          + " captured at different times. Next: repeat the backup";
 
   private final ChildRuns<Object> runs = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
   private final List<Promise<Void>> children = new ArrayList<>();
@@ -89,10 +89,11 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
       look();
       return;
     }
-    plan.missing().forEach(name -> runs.fail(name, "there is no volume of this name"));
+    plan.missing().forEach(name -> runs.fail(name, "there is no volume with this name"));
     if (id.schedule().isPresent()) {
       long started = Workflow.getInfo().getRunStartedTimestampMillis();
-      var takeover = steps.rounds("take over from the last round", all -> all.takeOver(started));
+      var takeover =
+          steps.rounds("take over from the previous round", all -> all.takeOver(started));
       handedOver |= takeover.superseded();
       turns.enqueue(takeover.first());
       if (!handedOver) look();
@@ -100,7 +101,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     turns.enqueue(plan.runs().stream().map(Each::volume).toList());
   }
 
-  /** Returns when the queue is empty. Looks at the open runs from time to time until then. */
+  /** Returns when the queue is empty, polling the open runs periodically until then. */
   private void startAll() {
     Duration pause = LOOK_SOONEST;
     Optional<Promise<Void>> timer = Optional.empty();
@@ -119,7 +120,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     return twice.compareTo(LOOK_LATEST) < 0 ? twice : LOOK_LATEST;
   }
 
-  /** Starts what may start now. Returns whether volumes are left in the queue. */
+  /** Starts all eligible runs. Returns whether any volumes remain in the queue. */
   private boolean startNext() {
     if (handedOver) skipped.addAll(turns.dropAll());
     if (id.schedule().isPresent()) skipped.addAll(turns.dropBusy());
@@ -133,7 +134,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     return turns.hasQueue();
   }
 
-  /** Finds out which runs are open, and which of them are waiting. True if that has changed. */
+  /** Polls which runs are open and which are waiting. Returns true if anything has changed. */
   private boolean look() {
     stepsTaken++;
     List<String> types =
@@ -158,14 +159,13 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
 
   private void runOne(Each each) {
     runs.runOne(plan, each, input.fields(each.volume()));
-    // The earlier run began after the last look at the open runs.
+    // Another run for this volume started after the last poll of the open runs.
     if (id.schedule().isPresent() && runs.wasBusy(each.volume())) {
       runs.failed().remove(each.volume());
       skipped.add(each.volume());
     }
   }
 
-  /** The times of the points that the backups made, by volume. */
   private Map<String, Instant> times(Turn turn) {
     Map<String, Instant> times = new HashMap<>();
     for (String volume : turn.volumes())
@@ -179,12 +179,12 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     continued = true;
     showProgress();
     try {
-      Result its =
+      Result result =
           ChildRun.run(next.workflowType(), id.nextPart(), next.summary(), next, Result.class);
-      runs.done().addAll(its.done());
-      runs.nothingToDo().addAll(its.nothingToDo());
-      skipped.addAll(its.skipped());
-      its.failed().forEach(runs::fail);
+      runs.done().addAll(result.done());
+      runs.nothingToDo().addAll(result.nothingToDo());
+      skipped.addAll(result.skipped());
+      result.failed().forEach(runs::fail);
     } catch (TemporalFailure e) {
       if (CancellationScope.current().isCancelRequested()) throw e;
       rest.forEach(volume -> runs.fail(volume, id.nextPart() + ": " + ChildRuns.reason(e)));
@@ -210,7 +210,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
 
   @Override
   public void handOver() {
-    // Anybody can send this signal, and only a schedule has a next round.
+    // Anyone can send this signal. Ignore it in an unscheduled run, which has no next round.
     handedOver |= id != null && id.schedule().isPresent();
   }
 }

@@ -15,7 +15,7 @@ public interface FullBackup extends Run {
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param archive server name; null for the volume's primary archive
    */
-  record Input(String volume, String rateLimit, String archive) implements RunInput {
+  record Input(String volume, String rateLimit, String archive) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       Rate.bytesPerSecond(rateLimit);
@@ -34,11 +34,11 @@ public interface FullBackup extends Run {
   }
 
   /**
-   * @param time moment whose state the point has
+   * @param time the moment that the point represents
    * @param bytesRead bytes of the volume, including zero ranges
    * @param bytesSent payload bytes on the wire, including those that were sent twice
-   * @param bytesResent payload bytes that were sent again after an interruption
-   * @param proof what is known of writes to the source meanwhile (rule L10)
+   * @param bytesResent payload bytes that were resent after an interruption
+   * @param proof evidence of whether the source was written to during the backup (rule L10)
    */
   record Result(
       String volume,

@@ -19,7 +19,7 @@ public final class Grants {
     try {
       return Base64.getEncoder().encodeToString(Cbor.json().writeValueAsBytes(grant));
     } catch (JacksonException e) {
-      throw new IllegalArgumentException("no JSON for a signed grant", e);
+      throw new IllegalArgumentException("cannot encode a signed grant as JSON", e);
     }
   }
 
@@ -32,14 +32,16 @@ public final class Grants {
   public static Optional<Signed> decode(String text) {
     if (text == null) return Optional.empty();
     if (text.length() > CHARACTERS_MAX) {
-      throw new IllegalArgumentException("the grant has more than 64 Ki characters");
+      throw new IllegalArgumentException("the grant is longer than 65,536 characters");
     }
     try {
       JsonNode json = Cbor.json().readTree(Base64.getDecoder().decode(text));
       return Optional.of(Cbor.json().treeToValue(json, Signed.class));
     } catch (IOException | RuntimeException e) {
       throw new IllegalArgumentException(
-          "this is no grant: only the command line can sign one, so run the command instead", e);
+          "this is not a valid grant: only the CLI can sign grants, so use the backstay"
+              + " command instead",
+          e);
     }
   }
 }

@@ -9,7 +9,7 @@ import java.time.Instant;
 
 /**
  * Compares a volume with the newest point of an archive and sends only the differences. For a plain
- * volume, this makes the next point (rule H6). For a logged volume, it continues the backup after a
+ * volume, this creates the next point (rule H6). For a logged volume, it resumes the backup after a
  * gap in the log (rule H1).
  */
 @WorkflowInterface
@@ -18,7 +18,7 @@ public interface HashBackup extends Run {
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param archive server name; null for the volume's primary archive
    */
-  record Input(String volume, String rateLimit, String archive) implements RunInput {
+  record Input(String volume, String rateLimit, String archive) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       Rate.bytesPerSecond(rateLimit);
@@ -37,8 +37,8 @@ public interface HashBackup extends Run {
   }
 
   /**
-   * @param time moment whose state the point has
-   * @param bytesCompared size of the volume, or less if it is known what has not changed
+   * @param time the moment that the point represents
+   * @param bytesCompared size of the volume, or less if some ranges are known to be unchanged
    * @param bytesSent payload bytes on the wire, including those that were sent twice
    */
   record Result(

@@ -7,16 +7,16 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
 /**
- * Finds data of a volume that are damaged at an archive, and replaces them with those of another
- * archive (rule P19). All points stay.
+ * Repairs a volume's damaged data at one archive, using data from another archive (rule P19). All
+ * points are kept.
  */
 @WorkflowInterface
 public interface Heal extends Run {
   /**
-   * @param archive archive with the damaged data; null for the volume's primary one
-   * @param from archive with the correct data; null for any other one of the volume
+   * @param archive archive with the damaged data; null for the volume's primary
+   * @param from archive with an intact copy; null for any other archive of the volume
    */
-  record Input(String volume, String archive, String from) implements RunInput {
+  record Input(String volume, String archive, String from) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive != null) Names.require("server", archive);
@@ -40,7 +40,9 @@ public interface Heal extends Run {
   }
 
   /**
-   * @param healed number of replaced blocks of 64 KiB; 0 if nothing was damaged
+   * @param archive archive with the damaged data
+   * @param from archive with an intact copy
+   * @param healed number of 64 KiB blocks replaced; 0 if nothing was damaged
    */
   record Result(
       String volume, String archive, String from, long healed, long bytesSent, double seconds) {}
@@ -48,7 +50,7 @@ public interface Heal extends Run {
   @WorkflowMethod(name = "Heal")
   Result run(Input input);
 
-  /** Lets the archive find and replace its damaged data. */
+  /** Tells the archive to find and replace its damaged data. */
   final class Workflow extends SimpleRun implements Heal {
     public Workflow() {
       super(OperationKind.HEAL);

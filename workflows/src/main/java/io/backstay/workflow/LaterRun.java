@@ -6,14 +6,14 @@ import io.temporal.workflow.ChildWorkflowOptions;
 import io.temporal.workflow.ChildWorkflowStub;
 import io.temporal.workflow.Workflow;
 
-/** A run that another run starts without waiting for it. For workflow code only. */
+/** Starts a separate run without waiting for it. For workflow code only. */
 final class LaterRun {
   private LaterRun() {}
 
   /**
-   * @return false if such a run is already in progress
+   * @return false if the same run is already in progress
    */
-  static boolean begin(RunInput input) {
+  static boolean begin(RunInput<?> input) {
     ChildWorkflowStub run =
         Workflow.newUntypedChildWorkflowStub(
             input.workflowType(),

@@ -9,24 +9,25 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
 
 /**
- * Combines neighbouring diffs into as few as explicit snapshots and holds allow. The other points
- * in this range can no longer be restored, so an operator has to approve it (rule U3).
+ * Merges adjacent diffs, keeping only explicit snapshots and held points. The other points in the
+ * range can no longer be restored, so an operator has to approve the run (rule U3).
  */
 @WorkflowInterface
 public interface Merge extends Run {
   /**
-   * @param fromGid the first point that stays
-   * @param toGid the last point that stays
+   * @param fromGid the first point to keep
+   * @param toGid the last point to keep
    * @param archive server name; null for the volume's primary archive
    */
-  record Input(String volume, Long fromGid, Long toGid, String archive) implements RunInput {
+  record Input(String volume, Long fromGid, Long toGid, String archive)
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (fromGid == null || toGid == null)
-        throw new IllegalArgumentException("give both fromGid and toGid");
+        throw new IllegalArgumentException("specify both fromGid and toGid");
       if (fromGid < 0 || fromGid >= toGid)
         throw new IllegalArgumentException(
-            "nothing is between gid %d and gid %d".formatted(fromGid, toGid));
+            "there is nothing between gid %d and gid %d".formatted(fromGid, toGid));
       if (archive != null) Names.require("server", archive);
     }
 

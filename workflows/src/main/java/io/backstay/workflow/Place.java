@@ -4,12 +4,9 @@ import io.backstay.model.Names;
 import java.util.Objects;
 import java.util.Optional;
 
-/**
- * A path on a node, written {@code [NODE:]/absolute/path} (rule K6). The node may be omitted if the
- * group has only one.
- */
+/** A path on a host: {@code [NODE:]/absolute/path} (rule K6). A one-host group can omit NODE. */
 public record Place(Optional<String> node, String path) {
-  /** Linux's own limit of a path. */
+  /** The Linux limit on path length. */
   private static final int PATH_CHARACTERS_MAX = 4095;
 
   public Place {
@@ -17,7 +14,7 @@ public record Place(Optional<String> node, String path) {
     node.ifPresent(name -> Names.require("node", name));
     if (!path.startsWith("/") || path.length() > PATH_CHARACTERS_MAX || path.indexOf('\0') >= 0) {
       throw new IllegalArgumentException(
-          "'%s' is not an absolute path: write [NODE:]/absolute/path".formatted(path));
+          "'%s' is not an absolute path: use the form [NODE:]/absolute/path".formatted(path));
     }
   }
 
@@ -28,7 +25,7 @@ public record Place(Optional<String> node, String path) {
   public static Place parse(String what, String text) {
     if (text == null || text.isBlank()) {
       throw new IllegalArgumentException(
-          "no %s was given: write it as [NODE:]/absolute/path".formatted(what));
+          "no %s was specified: use the form [NODE:]/absolute/path".formatted(what));
     }
     int colon = text.indexOf(":/");
     return text.startsWith("/") || colon < 0

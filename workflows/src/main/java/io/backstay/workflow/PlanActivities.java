@@ -27,8 +27,8 @@ import java.time.Duration;
 
 /**
  * Reads the state of the group and decides what a run will do. The result is recorded in the
- * history (rule F1). The parameter {@code run} is the original run id, with which the ids of the
- * operations begin.
+ * history (rule F1). The parameter {@code run} is the original run id, which is the prefix of the
+ * operation ids.
  */
 @ActivityInterface
 public interface PlanActivities {
@@ -54,14 +54,14 @@ public interface PlanActivities {
   DrainPlan drainVolume(DrainVolume.Input input);
 
   /**
-   * @param hasWaited whether the run has waited long enough for servers that are away (rule P7)
+   * @param hasWaited whether the run has waited long enough for unreachable servers (rule P7)
    */
   @ActivityMethod(name = "PlanRecover")
   RecoveryPlan recover(Recover.Input input, boolean hasWaited);
 
   /**
-   * Plans again every 20 s, until the recovery has another next step, or the time is over. It is
-   * only one step of the run's history, however long it takes.
+   * Replans every 20 s until the recovery's next step changes or the timeout expires. This is a
+   * single step in the run's history, regardless of its duration.
    *
    * @return duration of the wait
    */
@@ -89,7 +89,7 @@ public interface PlanActivities {
   @ActivityMethod(name = "PlanSwitchTarget")
   SwitchTargetPlan switchTarget(SwitchTarget.Input input, SwitchTargetPlan.Step step);
 
-  /** Plans a backup from the storage that will become the target. */
+  /** Plans a backup from the standby that will become the target. */
   @ActivityMethod(name = "PlanSuccessorBackup")
   FullBackupPlan successorBackup(SwitchTarget.Input input);
 

@@ -53,7 +53,7 @@ public final class Rate {
 
   private static IllegalArgumentException notARate(String text) {
     return new IllegalArgumentException(
-        "'%s' is not a rate limit: write it as 100MiB/s, 20MB/s or in bytes per second, above 0"
+        "'%s' is not a valid rate limit: specify a positive rate such as 100MiB/s or 20MB/s, or a number of bytes per second"
             .formatted(text));
   }
 }

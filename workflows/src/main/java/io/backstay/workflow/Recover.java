@@ -15,7 +15,8 @@ import java.util.Map;
 
 /**
  * Finds out what is wrong with a volume and repairs it with ordinary runs, one after another, until
- * all its copies are fine (rules P6, P9). If data would be lost, it waits for a person (rule P10).
+ * all its copies are healthy (rules P6, P9). Waits for an operator's approval before any step that
+ * loses data (rule P10).
  */
 @WorkflowInterface
 public interface Recover extends Run {
@@ -23,7 +24,7 @@ public interface Recover extends Run {
    * @param patience maximum time to wait for a server that may have the missing data (rule P7), see
    *     {@link Span}; null for 15 minutes
    */
-  record Input(String volume, String patience) implements RunInput {
+  record Input(String volume, String patience) implements RunInput<Result> {
     private static final Duration PATIENCE = Duration.ofMinutes(15);
 
     public Input {
@@ -47,13 +48,13 @@ public interface Recover extends Run {
   }
 
   /**
-   * A question to a person.
+   * A question for an operator.
    *
-   * @param id for the {@link Answer}; in another situation, the question has another id
+   * @param id id to use in the {@link Answer}; it changes when the situation changes
    * @param finding description of the problem
-   * @param loses data that will be lost after an approval
-   * @param run workflow type that is started then; empty if the operator's command is enough
-   * @param input of that run, as JSON
+   * @param loses data that will be lost if the operator approves
+   * @param run workflow type to start if approved; empty if the operator's command is enough
+   * @param input that run's input as JSON
    */
   record Question(
       String id,
@@ -69,19 +70,19 @@ public interface Recover extends Run {
   }
 
   /**
-   * The answer of a person.
+   * An operator's answer.
    *
    * @param question id of the question
-   * @param approved whether the loss is accepted. What destroys data also needs an operator's
-   *     grant, which 'backstay recover approve' gives (rule U3)
+   * @param approved whether the loss is accepted. A step that destroys data also needs an
+   *     operator's grant, which 'backstay recover approve' issues (rule U3)
    */
   record Answer(String question, Boolean approved) implements StrictJson {}
 
   /**
    * @param steps completed steps in order; empty if nothing was wrong
-   * @param lost what these steps could not bring back, for people
+   * @param lost describes what these steps could not recover
    * @param gid newest point that was compared with the source; null if nothing was done
-   * @param proven whether all of it is equal; null if nothing was done
+   * @param proven whether that point fully matches the source; null if nothing was done
    * @param left remaining problems that do not affect the protection of the volume
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -112,13 +113,17 @@ public interface Recover extends Run {
   Result run(Input input);
 
   /** The open question; null if there is none. */
-  @QueryMethod(name = "question", description = "what a person has to decide, or null")
+  @QueryMethod(
+      name = "question",
+      description = "the question that an operator must answer, or null")
   Question question();
 
-  /** After an approval, the servers are asked again before data are lost. */
+  /** After an approval, the servers are queried again before any data is lost. */
   @UpdateMethod(
       name = "answer",
-      description = "whether the loss is accepted: use 'backstay recover approve' or 'refuse'")
+      description =
+          "accepts or refuses the data loss: use 'backstay recover approve' or"
+              + " 'backstay recover refuse'")
   void answer(Answer answer);
 
   @UpdateValidatorMethod(updateName = "answer")

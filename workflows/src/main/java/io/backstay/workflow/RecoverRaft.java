@@ -14,22 +14,22 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.List;
 
 /**
- * Recovers a dqlite or cowsql cluster that has lost most of its nodes, on machines with storages of
- * Backstay (rule P22). It prepares new directories, and installs them after a person has approved.
+ * Recovers a dqlite or cowsql cluster that has lost most of its nodes, on hosts that run Backstay
+ * storage servers (rule P22). Prepares new directories and installs them once an operator approves.
  */
 @WorkflowInterface
 public interface RecoverRaft extends Run {
   /**
-   * @param cluster any name, which is used for the approval
-   * @param nodes the directory of each node that is left: {@code [ADDRESS=][NODE:]/absolute/path}
+   * @param cluster an arbitrary name that identifies the cluster in the approval
+   * @param nodes the directory of each surviving node: {@code [ADDRESS=][NODE:]/absolute/path}
    */
-  record Input(String cluster, List<String> nodes) implements RunInput {
+  record Input(String cluster, List<String> nodes) implements RunInput<Result> {
     private static final int NODES_MAX = 100;
 
     public Input {
       Names.requireNew("cluster", cluster);
       if (nodes == null || nodes.isEmpty() || nodes.size() > NODES_MAX)
-        throw new IllegalArgumentException("give the directories of 1 to 100 nodes");
+        throw new IllegalArgumentException("specify between 1 and 100 node directories");
       nodes = List.copyOf(nodes);
       nodes.forEach(Input::parse);
     }
@@ -63,16 +63,16 @@ public interface RecoverRaft extends Run {
   }
 
   /**
-   * @param address of the node in its cluster
-   * @param server storage on its machine
-   * @param old new path of its former directory
+   * @param address the node's address in its cluster
+   * @param server storage server on the node's host
+   * @param old where the node's previous directory was moved
    */
   record Node(String address, String server, String path, String old) {}
 
   /**
-   * @param complete whether it is certain that all acknowledged changes are there
-   * @param term of the end of the log
-   * @param index of the end of the log
+   * @param complete whether all acknowledged changes are known to be present
+   * @param term last term of the log
+   * @param index last index of the log
    */
   record Result(String cluster, boolean complete, long term, long index, List<Node> nodes) {
     static Result of(DqliteActivities.Prepared made) {
@@ -97,13 +97,16 @@ public interface RecoverRaft extends Run {
   Result run(Input input);
 
   /** The open question; null if there is none. */
-  @QueryMethod(name = "question", description = "what a person has to decide, or null")
+  @QueryMethod(
+      name = "question",
+      description = "the question that an operator must answer, or null")
   Recover.Question question();
 
   @UpdateMethod(
       name = "answer",
       description =
-          "whether to exchange the directories: use 'backstay recover approve' or 'refuse'")
+          "approves or refuses replacing the directories: use 'backstay recover approve' or"
+              + " 'backstay recover refuse'")
   void answer(Recover.Answer answer);
 
   @UpdateValidatorMethod(updateName = "answer")

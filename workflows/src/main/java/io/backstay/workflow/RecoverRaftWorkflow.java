@@ -11,12 +11,9 @@ import io.temporal.failure.TemporalFailure;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * Prepares new directories, asks for approval, puts all old directories aside, and only then
- * installs the new ones.
- */
+/** Prepares new directories, asks for approval, then swaps them in for the old directories. */
 public final class RecoverRaftWorkflow extends StepwiseRun implements RecoverRaft {
-  /** Number of characters of the run's id in the names of directories. They begin with the time. */
+  /** Number of trailing run id characters in directory names. The leading ones are a timestamp. */
   private static final int CHARACTERS = 8;
 
   private final Decision decision = new Decision();
@@ -34,19 +31,20 @@ public final class RecoverRaftWorkflow extends StepwiseRun implements RecoverRaf
     Nodes nodes = new Nodes(input.cluster(), run, plan.places());
     Prepared made;
     try {
-      made = steps.dqlite("making new directories", its -> its.prepare(nodes));
+      made = steps.dqlite("making new directories", activities -> activities.prepare(nodes));
       requireApproval(input, made);
       steps.dqlite(
-          "putting the old directories aside",
-          its -> its.putAside(made.exchange(), steps.originalRun()));
+          "renaming the old directories",
+          activities -> activities.setAside(made.exchange(), steps.originalRun()));
     } catch (TemporalFailure e) {
       steps.detached(
-          () -> steps.dqlite("leaving the nodes as they were", its -> its.putBack(nodes)));
+          () -> steps.dqlite("rolling back the nodes", activities -> activities.rollBack(nodes)));
       throw e;
     }
-    // From here on, the run must reach its end: no earlier state is steady.
-    steps.detached(
-        () -> steps.dqlite("installing the new directories", its -> its.install(made.exchange())));
+    // From here on, the run must complete, because the intermediate states are not stable.
+    steps.detached(() ->
+        steps.dqlite(
+            "installing the new directories", activities -> activities.install(made.exchange())));
     steps.notes().over();
     return Result.of(made);
   }
@@ -65,7 +63,7 @@ public final class RecoverRaftWorkflow extends StepwiseRun implements RecoverRaf
     throw RefusalFailure.of(
         Refusal.of(RefusalCode.CANCELLED, "the recovery was not approved")
             .found(made.finding())
-            .next("nothing was changed; repeat the command to be asked again"));
+            .next("nothing was changed; rerun the command to be asked again"));
   }
 
   @Override

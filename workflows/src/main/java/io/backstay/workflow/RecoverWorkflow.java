@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Plans the next step and carries it out, until nothing is wrong (see {@code RecoveryPlanner}). */
+/** Plans the next step and executes it, until nothing is wrong (see {@code RecoveryPlanner}). */
 public final class RecoverWorkflow extends StepwiseRun implements Recover {
-  /** Usually, there are three steps. Something else may fail meanwhile. */
+  /** A recovery usually takes three steps, but something else may fail in the meantime. */
   private static final int STEPS_MAX = 20;
 
   private final Decision decision = new Decision();
@@ -43,10 +43,10 @@ public final class RecoverWorkflow extends StepwiseRun implements Recover {
   }
 
   /**
-   * Nothing is reserved, so others may use the volume meanwhile. After an approval, the servers are
-   * asked again, and the approval is valid only if the question is still the same.
+   * The volume is not reserved while waiting, so other runs may use it. After an approval, the
+   * servers are queried again, and the approval is valid only if the question is still the same.
    *
-   * @return whether the step was carried out
+   * @return whether the step was executed
    */
   private boolean ask(RecoveryPlan plan, RecoverySteps taking) {
     boolean needsRun = !plan.run().isEmpty();

@@ -10,16 +10,16 @@ import java.time.Duration;
 
 /** The steps of {@link RecoverWorkflow}. For workflow code only. */
 final class RecoverySteps {
-  /** Time until the servers are told again to retry failed transfers. It grows with each time. */
+  /** Delay between requests to retry failed transfers. Grows with each retry. */
   private static final Duration WAIT_MIN = Duration.ofSeconds(20);
 
   /**
-   * Time for which a proxy may send before the servers are asked again; it does not count as
-   * waiting.
+   * How long a proxy may keep sending before the servers are queried again. This time does not
+   * count as waiting.
    */
   private static final Duration RECEIVE = Duration.ofHours(1);
 
-  /** Longer than changes need to an archive, so that lost ones are missed then. */
+  /** Changes normally reach an archive within this time; any still missing afterwards are lost. */
   private static final Duration SETTLE = Duration.ofSeconds(30);
 
   private final RunSteps steps;
@@ -37,13 +37,13 @@ final class RecoverySteps {
     return waited.compareTo(input.waitAtMost()) >= 0;
   }
 
-  /** While clients write, some changes are always on their way, so the wait has an end. */
+  /** Stops after {@link #SETTLE}, because changes are always in transit while clients write. */
   boolean isOver(RecoveryPlan plan) {
     return plan.step() == RecoveryPlan.Step.NOTHING
         || plan.step() == RecoveryPlan.Step.SETTLE && settled.compareTo(SETTLE) >= 0;
   }
 
-  /** Returns whether the step did more than wait. */
+  /** Executes the step. Returns false if it only waited. */
   boolean take(RecoveryPlan plan) {
     return switch (plan.step()) {
       case WAIT -> {
@@ -78,7 +78,7 @@ final class RecoverySteps {
 
   /**
    * @return false if the same step may be needed again: another run was working on the volume, or
-   *     damaged data were healed
+   *     damaged data was healed
    */
   boolean run(RecoveryPlan plan) {
     String id = input.workflowId() + "/" + plan.run();
@@ -86,16 +86,17 @@ final class RecoverySteps {
     try {
       ChildRun.run(plan.run(), id, plan.doing(), plan.input(), Object.class);
     } catch (TemporalFailure e) {
-      // The archive now knows the damage, so the next plan chooses another remedy.
+      // The archive now knows about the damage, so the next plan chooses another remedy.
       if (RefusalFailure.isOf(e, RefusalCode.CORRUPT)) {
         steps.notes().did("found damaged data: " + plan.words());
         if (!plan.run().equals(RestoreSource.class.getSimpleName())) return true;
         heal(plan, e);
         return false;
       }
-      // Another run has just closed the gap, such as the one that follows a restore in place.
+      // Another run has just closed the gap, for example the backup that follows an in-place
+      // restore.
       if (RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) return true;
-      // Another run is repairing it.
+      // Another run is repairing the volume.
       if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)) throw e;
       await(plan);
       return false;
@@ -105,8 +106,8 @@ final class RecoverySteps {
   }
 
   /**
-   * A restore in place needs right data at its archive, which another archive may have. Then the
-   * next plan is to restore again.
+   * Repairs the damaged archive with data from another archive, because an in-place restore needs
+   * intact data. The next plan then retries the restore.
    */
   private void heal(RecoveryPlan plan, TemporalFailure damage) {
     if (hasHealed) throw damage;
@@ -116,7 +117,7 @@ final class RecoverySteps {
       ChildRun.run(steps.notes(), input.workflowId() + "/heal", heal, Heal.Result.class);
       steps.notes().did(heal.summary());
     } catch (TemporalFailure e) {
-      // Other points may stay damaged, although the newest one is right now.
+      // Other points may remain damaged even though the newest one is now intact.
       boolean isPartly =
           RefusalFailure.isOf(e, RefusalCode.CORRUPT)
               || RefusalFailure.isOf(e, RefusalCode.SOME_FAILED);
@@ -125,9 +126,9 @@ final class RecoverySteps {
   }
 
   /**
-   * Starts a run that a person has approved.
+   * Starts a run that an operator has approved.
    *
-   * @return false if a server does not accept the grant; then the question is asked again
+   * @return false if a server does not accept the grant, in which case the question is asked again
    */
   boolean approved(RecoveryPlan plan) {
     try {
@@ -140,7 +141,7 @@ final class RecoverySteps {
   }
 
   /**
-   * Proves that the backup works again (rule P13): all archives that get the log can restore a new
+   * Proves that backups work again (rule P13): all archives that receive the log can restore a new
    * point, and the primary archive has the same data as the source.
    */
   VerifySource.Result prove(RecoveryPlan plan) {

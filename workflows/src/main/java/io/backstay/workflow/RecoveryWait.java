@@ -1,6 +1,6 @@
 package io.backstay.workflow;
 
-import io.backstay.activity.TemporalAway;
+import io.backstay.activity.TemporalOutage;
 import io.backstay.policy.RecoveryPlan;
 import io.backstay.seam.Time;
 import io.temporal.activity.Activity;
@@ -37,7 +37,7 @@ public record RecoveryWait(Time time, Supplier<RecoveryPlan> planning) {
       }
       return waited;
     } catch (ActivityCanceledException e) {
-      throw TemporalAway.or(e, "the recovery waits on");
+      throw TemporalOutage.or(e, "the recovery is still waiting");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -48,7 +48,7 @@ public record RecoveryWait(Time time, Supplier<RecoveryPlan> planning) {
     try {
       return planning.get().isSameStepAs(plan);
     } catch (ApplicationFailure e) {
-      return !e.isNonRetryable(); // The catalog is away, too.
+      return !e.isNonRetryable(); // The catalog is unreachable too.
     }
   }
 }

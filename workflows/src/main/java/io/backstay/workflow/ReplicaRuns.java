@@ -3,8 +3,8 @@ package io.backstay.workflow;
 import java.util.List;
 
 /**
- * Starts replications to the replicas of a volume after a backup. The replicas cannot continue
- * before they have the image of a new session.
+ * Starts replications to the replicas of a volume after a backup. After a new session starts, a
+ * replica cannot be updated until it has that session's image.
  */
 final class ReplicaRuns {
   private ReplicaRuns() {}
@@ -20,8 +20,8 @@ final class ReplicaRuns {
       boolean begun = LaterRun.begin(new Replicate.Input(volume, replica, archive, null, null));
       notes.did(
           begun
-              ? "began to replicate it to " + replica
-              : "it is being replicated to %s already".formatted(replica));
+              ? "started replicating the volume to " + replica
+              : "the volume is already being replicated to %s".formatted(replica));
     }
   }
 }

@@ -8,8 +8,8 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
 
 /**
- * Copies the newest point of a volume to another archive (rule R1). If that archive does not have
- * the volume yet, it becomes a replica first.
+ * Copies the newest point of a volume to another archive (rule R1). An archive that does not have
+ * the volume yet is first added as a replica.
  */
 @WorkflowInterface
 public interface Replicate extends Run {
@@ -17,12 +17,12 @@ public interface Replicate extends Run {
    * @param to server name of the archive that gets the points
    * @param archive server name of the source; null for the volume's primary archive
    * @param rateLimit such as "100MiB/s"; null for no limit
-   * @param from "newest" to copy only the newest point if no diffs continue from the other
-   *     archive's points; null for all points
-   * @param seed "[NODE:]/abs/path" of a file on the node of {@code to} that already has most of the
-   *     volume; null to send everything
-   * @param merge true to send neighbouring diffs as one, so that only snapshots and points in use
-   *     stay; null for false
+   * @param from "newest" to fall back to copying only the newest point if diffs cannot update the
+   *     destination; null for all points
+   * @param seed "[NODE:]/abs/path" of a file on the destination's host that contains most of the
+   *     volume's data; null to send everything
+   * @param merge true to merge adjacent diffs before sending, so that only snapshots and points in
+   *     use are kept; null for false
    */
   record Input(
       String volume,
@@ -32,7 +32,7 @@ public interface Replicate extends Run {
       String from,
       String seed,
       Boolean merge)
-      implements RunInput {
+      implements RunInput<Result> {
     private static final String NEWEST = "newest";
 
     public Input(String volume, String to, String archive, String rateLimit, String from) {
@@ -42,13 +42,13 @@ public interface Replicate extends Run {
     public Input {
       Names.require("volume", volume);
       if (to == null)
-        throw new IllegalArgumentException("to is missing: give the name of an archive");
+        throw new IllegalArgumentException("'to' is missing: specify the destination archive");
       Names.require("server", to);
       if (archive != null) Names.require("server", archive);
       Rate.bytesPerSecond(rateLimit);
       if (from != null && !from.equals(NEWEST))
         throw new IllegalArgumentException(
-            "from must be 'newest' or omitted, not '%s'".formatted(from));
+            "'from' must be 'newest' or omitted, not '%s'".formatted(from));
       if (seed != null) Place.parse("seed", seed);
     }
 
@@ -69,7 +69,7 @@ public interface Replicate extends Run {
       return OperationKind.REPLICATE;
     }
 
-    /** The id contains the archive, because two archives may get replicas at the same time. */
+    /** The id includes the destination, so that replications to two archives can run at once. */
     @Override
     public String workflowId() {
       return "replicate/%s/%s".formatted(volume, to);
@@ -82,9 +82,9 @@ public interface Replicate extends Run {
   }
 
   /**
-   * @param way method by which most data were sent
+   * @param way method used to send most of the data
    * @param gid newest point that both archives have now
-   * @param points number of new points at the other archive
+   * @param points number of new points at the destination
    */
   record Result(
       String volume,

@@ -8,18 +8,10 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ReplicatePlan;
 
 /**
- * Copies the newest point of a volume to another archive (rule R1): plan, then start the
- * replication at the source archive. The volume is reserved only to add a new replica. If that is
- * interrupted, the next start completes it.
+ * Plans a replication and starts it at the source archive (rule R1). The volume is reserved only to
+ * add a new replica. If that step is interrupted, a rerun completes it.
  */
-final class Replicating {
-  private final RunSteps steps;
-  private final Replicate.Input input;
-
-  Replicating(RunSteps steps, Replicate.Input input) {
-    this.steps = steps;
-    this.input = input;
-  }
+record Replicating(RunSteps steps, Replicate.Input input) {
 
   /**
    * @param step unique name among the operations of this run
@@ -47,10 +39,7 @@ final class Replicating {
         done.seconds());
   }
 
-  /**
-   * Adds both archives to the record. Plans again after the reservation, because others may have
-   * changed the record.
-   */
+  /** Adds both archives to the record. Replans after reserving, in case the record has changed. */
   private ReplicatePlan introduced(long epoch) {
     ReplicatePlan plan = steps.plan(choices -> choices.replicate(input));
     if (plan.known()) return plan;
@@ -62,7 +51,7 @@ final class Replicating {
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
     for (String server : plan.told())
-      steps.tell(server, "record/" + server, epoch, signed, "of the replica of " + volume);
+      steps.tell(server, "record/" + server, epoch, signed, "about the replica of " + volume);
     return plan;
   }
 }

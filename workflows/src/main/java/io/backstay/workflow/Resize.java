@@ -7,21 +7,21 @@ import io.backstay.policy.ResizePlan;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
-/** Enlarges a volume while it is used: first at its archives, then at its storage (rule L9). */
+/** Enlarges a volume while it is in use: archives first, then the storage server (rule L9). */
 @WorkflowInterface
 public interface Resize extends Run {
   /**
-   * @param sizeBytes new size, not less than the present one; a multiple of 4096 for a logged
-   *     volume, of 512 for a plain one
+   * @param sizeBytes new size, at least the current size; must be a multiple of 4096 for a logged
+   *     volume, or of 512 for a plain volume
    */
-  record Input(String volume, Long sizeBytes) implements RunInput {
+  record Input(String volume, Long sizeBytes) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (sizeBytes == null)
-        throw new IllegalArgumentException("no size was given: write \"sizeBytes\"");
+        throw new IllegalArgumentException("no size was specified: set \"sizeBytes\"");
       if (sizeBytes <= 0 || sizeBytes % SizeChange.SECTOR_BYTES != 0)
         throw new IllegalArgumentException(
-            "the size of a volume must be a multiple of 4096 (of 512 for a plain volume), not "
+            "the size of a volume must be a multiple of 4096 (512 for a plain volume), not "
                 + sizeBytes);
     }
 
@@ -37,7 +37,7 @@ public interface Resize extends Run {
   }
 
   /**
-   * @param formerBytes size before the run; the same if there was nothing to do
+   * @param formerBytes size before the run; equal to {@code sizeBytes} if there was nothing to do
    */
   record Result(String volume, long sizeBytes, long formerBytes) {}
 
@@ -45,9 +45,9 @@ public interface Resize extends Run {
   Result run(Input input);
 
   /**
-   * Reserve, plan, write the record, apply it at the archives and then at the storage, release.
-   * Nothing is undone: an interrupted resize does no harm, and the next start completes or reverts
-   * it.
+   * Under a reservation, writes the new record and applies it at the archives, then at the storage
+   * server. Nothing is rolled back: an interrupted resize is harmless, and the next run completes
+   * or reverts it.
    */
   final class Workflow extends StepwiseRun implements Resize {
     public Workflow() {

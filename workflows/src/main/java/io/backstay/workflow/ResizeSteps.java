@@ -6,7 +6,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ResizePlan;
 
-/** The steps that make a volume larger, in a run that has reserved it. For workflow code only. */
+/** The steps that enlarge a volume. The run must hold a reservation. For workflow code only. */
 record ResizeSteps(RunSteps steps) {
   /**
    * @param step unique name among the operations of this run

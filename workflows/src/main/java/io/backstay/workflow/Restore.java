@@ -12,25 +12,26 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Writes the image of a point to a file or block device. Works without the catalog (rule K2). */
 @WorkflowInterface
 public interface Restore extends Run {
   /**
-   * At most one of gid, at and label is given. Without them, the newest point is restored.
+   * Specify at most one of gid, at and label. The default is the newest point.
    *
    * @param at selects the newest point that is valid for this time (rule M4)
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
    * @param to {@code [NODE:]/absolute/path}
-   * @param overwrite true if the target may have data; then an operator has to approve the run
-   *     (rule U3)
+   * @param overwrite true if the target may contain data, in which case an operator has to approve
+   *     the run (rule U3)
    * @param rateLimit such as "100MiB/s"; null for no limit
-   * @param archive server name; null for the primary archive, or another one if only that has the
-   *     point or a newer one
+   * @param archive server name; null to use the primary archive, unless it lacks the point or
+   *     another archive has a newer point
    * @param grant see {@link Grants}: a signed {@link io.backstay.model.PathPermission} for the
-   *     target. Without it, the run waits for an operator's approval (rule U2), except for new
-   *     files below the restore directories of the node
+   *     target. Without a grant, the run waits for approval (rule U2), unless the target is a new
+   *     file in a restore directory
    */
   record Input(
       String volume,
@@ -43,11 +44,11 @@ public interface Restore extends Run {
       String rateLimit,
       String archive,
       String grant)
-      implements RunInput {
-    /** Temporal's own limit of an id is 1000. */
+      implements RunInput<Result> {
+    /** Temporal itself limits an id to 1000 characters. */
     private static final int TARGET_CHARACTERS_MAX = 800;
 
-    /** "restore/vol0/srv/x.img", "restore/vol0/n1:/srv/x.img". */
+    /** Matches ids such as "restore/vol0/srv/x.img" and "restore/vol0/n1:/srv/x.img". */
     private static final Pattern ID =
         Pattern.compile("restore/[^/]+(?:/(?=[^/]+:/))?(.*)", Pattern.DOTALL);
 
@@ -91,17 +92,14 @@ public interface Restore extends Run {
       return overwrite;
     }
 
-    /**
-     * The id contains a hash of the target's path, so that only one run at a time writes to a
-     * target.
-     */
+    /** The id contains the target path or its hash, so only one run at a time writes the target. */
     @Override
     public String workflowId() {
       String target = to.length() <= TARGET_CHARACTERS_MAX ? to : "/" + Cbor.hash(to);
       return "restore/" + volume + (target.startsWith("/") ? "" : "/") + target;
     }
 
-    /** The target of the run with that id; empty for other runs, and if the path is too long. */
+    /** The restore target in this id; empty for other run types, or if the path was hashed. */
     public static Optional<String> target(String workflowId) {
       Matcher id = ID.matcher(workflowId);
       return id.matches()
@@ -116,16 +114,18 @@ public interface Restore extends Run {
   }
 
   /**
-   * @param path the path on its node, with the node in front if the input named one
+   * @param path the target path, prefixed with the host if the input named one
    * @param bytesWritten payload bytes written; zero ranges of an empty target are not written
-   * @param sha256 null: a restore does not read back what it wrote
-   * @param time of the point, whose state the target has
-   * @param gapSeconds from that time to the requested time (rule M4); null if no time was requested
+   * @param sha256 always null, because a restore does not read back what it wrote
+   * @param time time of the restored point
+   * @param gapSeconds seconds from the point to the requested time (rule M4); null if no time was
+   *     requested
    * @param gapEvidence reason why the point is valid for the requested time; null if no time was
    *     requested
    * @param archive source of the data
-   * @param newer a newer point at another archive, if the user named one; null if there is none
-   * @param away the primary archive, if it did not answer and may have a newer point; otherwise
+   * @param newer a newer point at another archive, if the user explicitly chose an archive; null if
+   *     there is none
+   * @param away the primary archive, if it was unreachable and may have a newer point; otherwise
    *     null
    */
   record Result(
@@ -135,13 +135,13 @@ public interface Restore extends Run {
       long bytesWritten,
       long sizeBytes,
       double seconds,
-      String sha256,
+      @Nullable String sha256,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.Evidence gapEvidence,
+      ChosenPoint.@Nullable Evidence gapEvidence,
       String archive,
-      PointSource.Newer newer,
-      String away) {}
+      PointSource.@Nullable Newer newer,
+      @Nullable String away) {}
 
   @WorkflowMethod(name = "Restore")
   Result run(Input input);

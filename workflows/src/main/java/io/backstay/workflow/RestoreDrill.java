@@ -8,15 +8,15 @@ import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 
 /**
- * Rehearses a restore (rule P17): the archive restores the newest point to a scratch file, reads it
- * back, compares it with the source's hashes, and deletes it.
+ * Rehearses a restore (rule P17): the archive restores the newest point to a scratch file, checks
+ * the file against the source's hashes, and deletes the file.
  */
 @WorkflowInterface
 public interface RestoreDrill extends Run {
   /**
    * @param archive server name; null for the volume's primary archive
    */
-  record Input(String volume, String archive) implements RunInput {
+  record Input(String volume, String archive) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive != null) Names.require("server", archive);
@@ -34,15 +34,15 @@ public interface RestoreDrill extends Run {
 
     @Override
     public String summary() {
-      return "restore drill of " + volume;
+      return "restore drill for " + volume;
     }
   }
 
   /**
-   * @param time of the point
-   * @param ageSeconds age of the point when the drill began; writes of this time would have been
-   *     lost
-   * @param bytesCompared number of compared bytes, which were all correct
+   * @param time time of the point
+   * @param ageSeconds age of the point when the drill started; a real restore would have lost the
+   *     writes since the point
+   * @param bytesCompared number of bytes compared, all of which matched
    * @param seconds duration of the restore, including the comparison
    */
   record Result(
@@ -57,7 +57,7 @@ public interface RestoreDrill extends Run {
   @WorkflowMethod(name = "RestoreDrill")
   Result run(Input input);
 
-  /** Lets the archive rehearse a restore of its newest point. */
+  /** Tells the archive to rehearse a restore of its newest point. */
   final class Workflow extends SimpleRun implements RestoreDrill {
     public Workflow() {
       super(OperationKind.RESTORE);

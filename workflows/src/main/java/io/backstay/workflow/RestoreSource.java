@@ -6,23 +6,24 @@ import io.backstay.model.OperationKind;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Restores a volume in place: its own file or device gets the data of a point (rule P12). An
- * operator has to approve it (rule U3). First, the present content of a logged volume becomes a
- * point.
+ * Restores a volume in place, overwriting its own file or device with the data of a point (rule
+ * P12). An operator has to approve this (rule U3). For a logged volume, the current content is
+ * first saved as a point.
  */
 @WorkflowInterface
 public interface RestoreSource extends Run {
   /**
-   * At most one of gid, at and label is given. Without them, the newest point is restored.
+   * Specify at most one of gid, at and label. The default is the newest point.
    *
    * @param at selects the newest point that is valid for this time (rule M4)
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
    * @param archive server name; null for the volume's primary archive
-   * @param discard true if the present data are not needed; null for false: if no point has them
-   *     and there is room, they are copied first
+   * @param discard true if the current data is not needed; null for false. If false, data that is
+   *     not in any point is copied first, provided there is enough space
    */
   record Input(
       String volume,
@@ -32,7 +33,7 @@ public interface RestoreSource extends Run {
       String maxGap,
       String archive,
       Boolean discard)
-      implements RunInput {
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       new WhichPoint(gid, at, label, maxGap);
@@ -55,8 +56,8 @@ public interface RestoreSource extends Run {
   }
 
   /**
-   * @param formerGid point with the former content; null if there is none
-   * @param formerCopy file at the storage with the former content; null if there is none
+   * @param formerGid point with the previous content; null if there is none
+   * @param formerCopy file on the storage server with the previous content; null if there is none
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
   record Result(
@@ -66,7 +67,7 @@ public interface RestoreSource extends Run {
       long bytesWritten,
       double seconds,
       Long formerGid,
-      String formerCopy) {}
+      @Nullable String formerCopy) {}
 
   @WorkflowMethod(name = "RestoreSource")
   Result run(Input input);

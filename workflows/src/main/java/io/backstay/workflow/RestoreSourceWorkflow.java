@@ -9,8 +9,8 @@ import io.backstay.policy.RestoreSourcePlan;
 import java.util.Optional;
 
 /**
- * Reserve, plan, let the storage restore the volume, release. Then a separate run makes a hash
- * backup, which connects the newest point with the volume's new log.
+ * Reserves the volume and tells the storage server to restore it. A separate run then makes a hash
+ * backup, which closes the gap between the newest point and the volume's new log.
  */
 public final class RestoreSourceWorkflow extends StepwiseRun implements RestoreSource {
   public RestoreSourceWorkflow() {
@@ -23,7 +23,9 @@ public final class RestoreSourceWorkflow extends StepwiseRun implements RestoreS
     steps.awaitGrant();
     Result result = steps.reserved(epoch -> restore(input, epoch));
     boolean begun = LaterRun.begin(new HashBackup.Input(input.volume(), null, null));
-    steps.notes().did(begun ? "began to back it up" : "it is being backed up already");
+    steps
+        .notes()
+        .did(begun ? "started a backup of the volume" : "the volume is already being backed up");
     steps.notes().over();
     return result;
   }
@@ -39,9 +41,9 @@ public final class RestoreSourceWorkflow extends StepwiseRun implements RestoreS
             Boolean.TRUE.equals(input.discard()),
             plan.signed());
     Order order = steps.order(plan.server(), "restore-source", epoch, work);
-    String doing = "restoring %s in place at %s".formatted(plan.volume(), plan.server());
+    String doing = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
     var done = steps.carryOut(order, doing, WorkResult.SourceRestored.class);
-    // The storage serves the volume as soon as its record contains the right device.
+    // The storage server serves the volume as soon as its record names the right device.
     plan.recordAfter(done)
         .ifPresent(next -> steps.tell(plan.server(), epoch, steps.writeRecord(epoch, next)));
     return new Result(

@@ -7,10 +7,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.RestorePlan;
 
-/**
- * Plan, hold the point, let the archive write the target, release the point. No reservation (rule
- * K2).
- */
+/** Holds the point while the target is written. Does not reserve the volume (rule K2). */
 public final class RestoreWorkflow extends StepwiseRun implements Restore {
   public RestoreWorkflow() {
     super(OperationKind.RESTORE);

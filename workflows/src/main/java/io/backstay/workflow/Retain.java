@@ -7,10 +7,7 @@ import io.backstay.model.WorkResult;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
-/**
- * Starts the removal of those points of a volume that its policy does not keep (rule T2). The
- * archive decides which points these are.
- */
+/** Applies a volume's retention policy at one archive, removing expired points (rule T2). */
 @WorkflowInterface
 public interface Retain extends Run {
   /**
@@ -18,7 +15,7 @@ public interface Retain extends Run {
    * @param grant a signed {@link io.backstay.model.SharedRetention}, for volumes without a policy
    *     of their own; null for none
    */
-  record Input(String volume, String archive, String grant) implements RunInput {
+  record Input(String volume, String archive, String grant) implements RunInput<Result> {
     public Input(String volume, String archive) {
       this(volume, archive, null);
     }
@@ -46,15 +43,15 @@ public interface Retain extends Run {
   }
 
   /**
-   * @param kept number of points that are left
-   * @param removed number of removed points
+   * @param kept number of points kept
+   * @param removed number of points removed
    */
   record Result(String volume, String archive, int kept, int removed, double seconds) {}
 
   @WorkflowMethod(name = "Retain")
   Result run(Input input);
 
-  /** Lets the archive decide and remove points. */
+  /** Tells the archive to select and remove points. */
   final class Workflow extends SimpleRun implements Retain {
     public Workflow() {
       super(OperationKind.RETAIN);

@@ -11,15 +11,15 @@ import java.util.Map;
 public interface RoundActivities {
   /**
    * @param superseded whether the schedule has already started a later round
-   * @param first volumes that the earlier round did not reach, in its order
+   * @param first volumes that the earlier round did not reach, in queue order
    */
   record Takeover(boolean superseded, List<String> first) {}
 
   /**
-   * Tells the earlier round of the caller's schedule to start no more runs. Those that it has
+   * Tells the previous round of the same schedule to stop starting runs. Runs that have already
    * started continue.
    *
-   * @param startedMillis start of the calling round, since the epoch
+   * @param startedMillis start time of the calling round, in milliseconds since the epoch
    */
   @ActivityMethod(name = "TakeOverRound")
   Takeover takeOver(long startedMillis);

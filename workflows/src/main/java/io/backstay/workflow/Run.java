@@ -6,16 +6,18 @@ import io.temporal.workflow.SignalMethod;
 
 /** The queries and signals of all runs. */
 public interface Run {
-  @QueryMethod(name = "status", description = "where the run stands, as one JSON object")
+  @QueryMethod(name = "status", description = "the status of the run, as one JSON object")
   RunStatus status();
 
   /**
-   * @param text the operation without progress, and since when; empty if there is progress again
+   * @param text which operation is stalled, and since when; empty once progress resumes
    */
-  @SignalMethod(name = "alarm", description = "from the watcher: nothing moves, or it moves again")
+  @SignalMethod(name = "alarm", description = "sent by the watcher when the run stalls or resumes")
   void alarm(String text);
 
-  /** The progress of the step, and the reason if it waits. */
-  @SignalMethod(name = "news", description = "from an activity: how far it is, what it waits for")
+  /** The progress of the step and, if it is waiting, the reason. */
+  @SignalMethod(
+      name = "news",
+      description = "sent by an activity to report its progress and what it is waiting for")
   void news(StepNews news);
 }

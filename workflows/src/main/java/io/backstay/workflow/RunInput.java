@@ -11,10 +11,12 @@ import java.util.TreeMap;
 /**
  * The JSON object that a run takes as input. Each record checks its values when it is created, and
  * throws an {@link IllegalArgumentException} that explains the valid values. Unknown fields are
- * refused, so a typing error is never ignored.
+ * refused, so a typo is never ignored.
+ *
+ * @param <R> the result of the run
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
-public interface RunInput extends StrictJson {
+public interface RunInput<R> extends StrictJson {
   String volume();
 
   OperationKind kindOfRun();
@@ -29,7 +31,7 @@ public interface RunInput extends StrictJson {
     return kindOfRun().word() + "/" + volume();
   }
 
-  /** A description in one line. */
+  /** A one-line summary. */
   String summary();
 
   /** Whether the run destroys data, so that an operator must permit it (rule U3). */
@@ -38,9 +40,9 @@ public interface RunInput extends StrictJson {
   }
 
   /**
-   * SHA-256 in hex of the input without signatures. A second start recognises the first one by it.
-   * Null fields are left out and the order of fields does not matter, so a field of a newer release
-   * does not change the hash.
+   * Hex SHA-256 of the input without signatures. Used to recognise a repeated start of the same
+   * run. Field order and null fields are ignored, so an unset field added by a newer release does
+   * not change the hash.
    */
   default String inputHash() {
     Map<String, Object> fields =
@@ -48,5 +50,11 @@ public interface RunInput extends StrictJson {
     fields.remove("grant");
     fields.values().removeIf(Objects::isNull);
     return Cbor.hash(new TreeMap<>(Map.of("input", fields, "type", workflowType())));
+  }
+
+  /** The record that the completed run returns. */
+  @SuppressWarnings("unchecked")
+  default Class<R> resultType() {
+    return (Class<R>) RunType.resultOf(getClass());
   }
 }

@@ -9,9 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * The progress of a run, for the query {@code status} and, as Markdown, for the web UI (rule K4).
- */
+/** A run's progress, shown by the {@code status} query and in the web UI (rule K4). */
 final class RunNotes {
   /** Limits the length, because anybody can send a signal. */
   private static final int TEXT_BYTES_MAX = 1000;
@@ -31,7 +29,7 @@ final class RunNotes {
     this.kind = kind;
   }
 
-  void begin(RunInput input) {
+  void begin(RunInput<?> input) {
     volume = input.volume();
   }
 
@@ -39,7 +37,7 @@ final class RunNotes {
     at(next, (Order) null);
   }
 
-  /** Another run carries out the step. */
+  /** The step is executed by a child run. */
   void at(String next, String childId) {
     at(next);
     child = childId;
@@ -55,7 +53,7 @@ final class RunNotes {
     show();
   }
 
-  /** The news of this step. Only the newest one counts. */
+  /** Records a progress update for the current step. Only the latest update is kept. */
   void news(StepNews told) {
     if (told.scheduled().toEpochMilli() < stepBegan) return;
     if (news.isPresent() && news.get().number() > told.number()) return;
@@ -115,9 +113,9 @@ final class RunNotes {
     }
     text.append("\n\n");
     news.map(StepNews::waiting)
-        .ifPresent(its -> text.append("**Waiting** ").append(its).append("\n\n"));
+        .ifPresent(waiting -> text.append("**Waiting** ").append(waiting).append("\n\n"));
     news.map(StepNews::progress)
-        .ifPresent(its -> text.append("**Progress:** ").append(its).append("\n\n"));
+        .ifPresent(progress -> text.append("**Progress:** ").append(progress).append("\n\n"));
     if (plan != null) text.append("**Plan:** ").append(plan).append("\n\n");
     for (String line : done) text.append("- ").append(line).append('\n');
     Workflow.setCurrentDetails(text.toString());

@@ -44,9 +44,10 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Converts inputs, results and values of activities to and from JSON. Inputs from users are checked
- * strictly: an unknown field or a wrong type is refused as {@code bad-input}. In all other values,
- * unknown fields are ignored, so that a worker understands the values of a newer one (rule K7).
+ * Converts run inputs, run results and activity values to and from JSON. Inputs from users are
+ * checked strictly: an unknown field or a wrong type is refused as {@code bad-input}. In all other
+ * values, unknown fields are ignored, so that a worker can read values from a newer worker (rule
+ * K7).
  */
 public final class RunPayloads {
   private static final ObjectMapper STRICT = strict();
@@ -56,7 +57,7 @@ public final class RunPayloads {
 
   private RunPayloads() {}
 
-  /** The only converter, for workers, clients and replays. */
+  /** The single converter shared by workers, clients and replays. */
   public static DataConverter converter() {
     return DefaultDataConverter.newDefaultInstance()
         .withPayloadConverterOverrides(new Json())
@@ -64,7 +65,7 @@ public final class RunPayloads {
   }
 
   /**
-   * Reads JSON that a person wrote.
+   * Reads JSON written by a user.
    *
    * @throws IOException if the JSON is not valid for this type; {@link #reason} explains why
    */
@@ -73,10 +74,7 @@ public final class RunPayloads {
     return STRICT.readValue(json, type);
   }
 
-  /**
-   * Checks for unknown fields first: after a typing error, "the field is missing" would be
-   * misleading.
-   */
+  /** Checks for unknown fields first, so that a typo is not reported as a missing field. */
   private static void requireKnownFields(byte[] json, Class<?> type) throws IOException {
     List<Object> known =
         Arrays.stream(type.getRecordComponents()).<Object>map(RecordComponent::getName).toList();
@@ -114,7 +112,7 @@ public final class RunPayloads {
     return mapper.registerModule(new SimpleModule().addDeserializer(Instant.class, new Moment()));
   }
 
-  /** A time must be text, because a number could mean seconds or milliseconds. */
+  /** A time must be a string, because a number could mean seconds or milliseconds. */
   private static final class Moment extends StdDeserializer<Instant> {
     private static final long serialVersionUID = 1L;
 
@@ -132,12 +130,12 @@ public final class RunPayloads {
     }
   }
 
-  /** The error of a JSON input, in one sentence. */
+  /** Describes the error in a JSON input in one sentence. */
   public static String reason(Throwable e) {
     return Summary.cut(
         switch (e) {
           case UnrecognizedPropertyException unknown ->
-              "there is no field '%s'; there are %s"
+              "unknown field '%s'; the valid fields are %s"
                   .formatted(
                       unknown.getPropertyName(),
                       unknown.getKnownPropertyIds().stream()
@@ -148,24 +146,23 @@ public final class RunPayloads {
               String.valueOf(invalid.getCause().getMessage());
           case InvalidTypeIdException _ -> "it is not the result of this step";
           case MismatchedInputException other when other.getPath().isEmpty() ->
-              "it must be one JSON object such as {\"volume\":\"vol0\"}";
+              "expected a single JSON object, such as {\"volume\":\"vol0\"}";
           case MismatchedInputException other ->
               "field '%s' must be %s"
                   .formatted(
                       other.getPath().getFirst().getFieldName(), expected(other.getTargetType()));
           case JsonMappingException other when !other.getPath().isEmpty() ->
-              "field '%s' has a value that is not allowed"
+              "field '%s' has an invalid value"
                   .formatted(other.getPath().getFirst().getFieldName());
-          case JsonEOFException _ -> "the JSON ends too early";
+          case JsonEOFException _ -> "the JSON ends unexpectedly";
           case JsonProcessingException other when other.getLocation() != null ->
-              "it is not JSON: see line %d, column %d"
+              "invalid JSON at line %d, column %d"
                   .formatted(other.getLocation().getLineNr(), other.getLocation().getColumnNr());
           default -> String.valueOf(e.getMessage());
         },
         REASON_BYTES_MAX);
   }
 
-  /** The valid values of a field with this type, in words. */
   private static String expected(Class<?> type) {
     if (type == null) return "another value";
     if (type.isEnum())
@@ -189,7 +186,7 @@ public final class RunPayloads {
     public Optional<Payload> toData(Object value) {
       Optional<Payload> payload = super.toData(value);
       try {
-        return payload.isEmpty() ? payload : Optional.of(GrantsAside.takeOut(payload.get()));
+        return payload.isEmpty() ? payload : Optional.of(DetachedGrants.takeOut(payload.get()));
       } catch (IOException e) {
         throw new DataConverterException(e);
       }
@@ -198,7 +195,7 @@ public final class RunPayloads {
     @Override
     public <T> T fromData(Payload content, Class<T> valueClass, Type valueType) {
       try {
-        Payload whole = GrantsAside.putBack(content);
+        Payload whole = DetachedGrants.reinsert(content);
         if (!StrictJson.class.isAssignableFrom(valueClass)) {
           return super.fromData(whole, valueClass, valueType);
         }
@@ -210,7 +207,6 @@ public final class RunPayloads {
     }
   }
 
-  /** The JSON does not have the expected form. */
   private static final class UnreadableInput extends DataConverterException {
     private static final long serialVersionUID = 1L;
 
@@ -239,12 +235,12 @@ public final class RunPayloads {
       return RefusalFailure.of(
           unreadable instanceof UnreadableInput
               ? Refusal.of(RefusalCode.BAD_INPUT, unreadable.getMessage())
-                  .next("docs/reference/workflows.md has the input of each workflow")
+                  .next("docs/reference/workflows.md describes the input of each workflow")
               : Refusal.of(RefusalCode.BAD_INPUT, "Temporal has a value that Backstay cannot read")
                   .found(reason(unreadable.getCause() == null ? unreadable : unreadable.getCause()))
                   .next(
-                      "give one JSON object, with the encoding json/plain. If you completed a step"
-                          + " of the run by hand, start the run again"));
+                      "pass a single JSON object with the encoding json/plain. If you"
+                          + " completed one of the run's steps manually, start the run again"));
     }
   }
 }

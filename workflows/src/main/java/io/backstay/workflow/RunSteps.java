@@ -43,9 +43,7 @@ import java.util.function.Supplier;
  * and stop it when the run is cancelled (rule K3). For workflow code only.
  */
 final class RunSteps {
-  /**
-   * Attempts never end. They are at most ten seconds apart, and the web UI shows them (rule K4).
-   */
+  /** Unlimited retries, at most ten seconds apart. The web UI shows the attempts (rule K4). */
   private static final RetryOptions RETRY =
       RetryOptions.newBuilder()
           .setInitialInterval(Duration.ofSeconds(1))
@@ -54,9 +52,9 @@ final class RunSteps {
           .build();
 
   /**
-   * For activities that ask a question. If their worker dies, they are repeated after this time. A
-   * cancelled run waits for activities in progress, so that nothing is started at a server after it
-   * was told to stop.
+   * For activities that make a short request. If their worker dies, they are retried after this
+   * timeout. A cancelled run waits for activities in progress, so that nothing starts on a server
+   * after the server was told to stop.
    */
   private static final ActivityOptions SHORT =
       ActivityOptions.newBuilder()
@@ -66,8 +64,8 @@ final class RunSteps {
           .build();
 
   /**
-   * For activities that watch an operation. They have no deadline; Temporal requires one, so it is
-   * longer than any operation.
+   * For activities that watch an operation. They need no timeout, but Temporal requires one, so it
+   * is set longer than any operation.
    */
   private static final ActivityOptions WATCH =
       ActivityOptions.newBuilder(SHORT)
@@ -76,7 +74,7 @@ final class RunSteps {
           .build();
 
   private final RunNotes notes;
-  private RunInput input;
+  private RunInput<?> input;
 
   RunSteps(OperationKind kind) {
     this.notes = new RunNotes(kind);
@@ -86,17 +84,15 @@ final class RunSteps {
     return notes;
   }
 
-  /**
-   * The run's input, which is missing after {@code temporal workflow start} without --input (rule
-   * F3).
-   */
-  <T extends RunInput> T begin(T given) {
+  /** Checks the input, which is null if a run was started in Temporal without one (rule F3). */
+  <T extends RunInput<?>> T begin(T given) {
     if (given == null) {
       throw RefusalFailure.of(
           Refusal.of(
                   RefusalCode.BAD_INPUT,
-                  Workflow.getInfo().getWorkflowType() + " takes one JSON object, none was given")
-              .next("give at least --input '{\"volume\":\"vol0\"}'"));
+                  Workflow.getInfo().getWorkflowType()
+                      + " requires a JSON object as input, but none was provided")
+              .next("specify at least --input '{\"volume\":\"vol0\"}'"));
     }
     input = given;
     notes.begin(given);
@@ -105,9 +101,9 @@ final class RunSteps {
   }
 
   /**
-   * Waits until an operator has permitted this run to destroy data (rule U3). The backstay command
-   * that starts a run does so at once. The web UI shows the command for other runs. The servers
-   * check the permission.
+   * Waits until an operator has permitted this run to destroy data (rule U3). Runs started by the
+   * backstay command get this permission immediately. For other runs, the web UI shows the command
+   * to use. The servers check the permission.
    */
   void awaitGrant() {
     String waiting =
@@ -119,13 +115,13 @@ final class RunSteps {
         return null;
       });
     } catch (TemporalFailure e) {
-      endForGood(); // An operator may approve it at this moment.
+      endForGood(); // Revoke any approval that arrives concurrently.
       throw e;
     }
     notes.did("approved by an operator");
   }
 
-  /** Id of an operation of this run; it stays the same after a reset (rule K3). */
+  /** The id of one of this run's operations. It stays the same after a reset (rule K3). */
   private String operation(String step) {
     return originalRun() + "/" + step;
   }
@@ -153,10 +149,10 @@ final class RunSteps {
     return reserved(input.kindOfRun(), work);
   }
 
-  /** Like {@link #reserved(LongFunction)}, for a part of the run with another kind of operation. */
+  /** Like {@link #reserved(LongFunction)}, but for a different kind of operation than the run's. */
   <R> R reserved(OperationKind kind, LongFunction<R> work) {
     notes.at("reserving " + input.volume());
-    // A copy that was put aside has no reservations of its own (rule J4).
+    // A quarantined copy has no reservations of its own (rule J4).
     var request =
         new ReservationActivities.Request(
             Names.volumeOf(input.volume()),
@@ -184,8 +180,8 @@ final class RunSteps {
   }
 
   /**
-   * Like {@link #reserved}, for a run that may destroy data and reserves nothing. After it has
-   * ended, it can never destroy anything.
+   * Like {@link #reserved}, but for a destructive run that needs no reservation. Once the run has
+   * finished, it can no longer destroy anything.
    */
   <R> R once(Supplier<R> work) {
     R result;
@@ -200,12 +196,12 @@ final class RunSteps {
   }
 
   /**
-   * Tells the catalog that this run has ended, so that it can destroy nothing any more, even if an
-   * older copy of Temporal's database continues it (rule K11). The end of a reservation has the
-   * same effect.
+   * Marks this run as finished in the catalog. The run can then destroy nothing, even if it is
+   * resumed from an older copy of Temporal's database (rule K11). Releasing a reservation also
+   * marks the run as finished.
    */
   private void endForGood() {
-    String ending = "remember that this run is over";
+    String ending = "record that this run has ended";
     notes.at(ending);
     detached(() -> {
       reservations(ending).endRun(originalRun());
@@ -222,7 +218,7 @@ final class RunSteps {
     notes.did("released " + held.volume());
   }
 
-  /** Lets an activity make a plan, shows the plan, and returns it (rule F1). */
+  /** Makes a plan in an activity, displays it, and returns it (rule F1). */
   <P extends Plan> P plan(Function<PlanActivities, P> choice) {
     notes.at("planning");
     P plan = result(() -> choice.apply(stub(PlanActivities.class, SHORT, "plan")));
@@ -236,9 +232,9 @@ final class RunSteps {
   }
 
   /**
-   * Carries out an operation. The server is told to stop only if the run is cancelled: the loss of
-   * a worker or of Temporal stops nothing (rule K3). A cancelled run ends here, even if the
-   * operation was complete before it could be stopped, because Temporal does not keep its result.
+   * Executes an operation. The server is told to stop only if the run is cancelled: losing a worker
+   * or Temporal does not stop the operation (rule K3). A cancelled run ends here even if the
+   * operation has completed, because Temporal discards the result.
    */
   <T extends WorkResult> T carryOut(Order order, String doing, Class<T> type) {
     notes.at(doing, order);
@@ -267,8 +263,8 @@ final class RunSteps {
   }
 
   /**
-   * Waits until an archive can restore the point, and returns the name of that archive. If the run
-   * is cancelled, it stops waiting; the point is not affected.
+   * Waits until an archive can restore the point, and returns the name of that archive. Cancelling
+   * the run ends the wait but does not affect the point.
    */
   String untilRestorable(PointActivities.Awaited point) {
     String waiting =
@@ -281,11 +277,11 @@ final class RunSteps {
   }
 
   /**
-   * Takes a snapshot and waits until each of the archives can restore it. Then they have all
-   * earlier writes.
+   * Takes a snapshot and waits until each of the archives can restore it. This proves that the
+   * archives have all earlier writes.
    *
-   * <p>A snapshot never becomes restorable if it is taken while a backup closes a gap in the log.
-   * That is only known when the backup has ended, so a second snapshot is enough.
+   * <p>A snapshot never becomes restorable if it is taken while a backup is closing a gap in the
+   * log. That failure is detected only after the backup has finished, so a single retry is enough.
    *
    * @param step unique name among the operations of this run
    */
@@ -313,10 +309,7 @@ final class RunSteps {
               Optional.of(cut.time())));
   }
 
-  /**
-   * Waits until the next step of a recovery is another one than this, and returns how long that
-   * took.
-   */
+  /** Waits until the recovery's next step differs from {@code plan}. Returns the time waited. */
   Duration untilOther(RecoveryPlan plan, Duration atMost) {
     notes.at(plan.words());
     return result(() ->
@@ -341,14 +334,14 @@ final class RunSteps {
     try {
       result = work.get();
     } catch (TemporalFailure e) {
-      letGo(order, point);
+      releasePoint(order, point);
       throw e;
     }
-    letGo(order, point);
+    releasePoint(order, point);
     return result;
   }
 
-  private void letGo(Order order, String point) {
+  private void releasePoint(Order order, String point) {
     notes.at("releasing " + point);
     detached(() -> {
       stub(OperationActivities.class, SHORT, "release " + point).releaseHold(order);
@@ -356,24 +349,22 @@ final class RunSteps {
     });
   }
 
-  /** Writes the next record to the catalog, and returns it signed. */
   Signed writeRecord(long epoch, ProtectionRecord record) {
     String writing = "write the record of " + record.volume();
     notes().at(writing);
     return result(() -> reservations(writing).writeProtection(epoch, record));
   }
 
-  /** Sends the record to a server, which uses it from then on. */
   void tell(String server, long epoch, Signed record) {
     String step = "record/" + server + "/" + epoch;
-    tell(server, step, epoch, record, "the new record of " + input.volume());
+    tell(server, step, epoch, record, "about the new record for " + input.volume());
   }
 
   /**
    * Like {@link #tell(String, long, Signed)}.
    *
    * @param step unique name among the operations of this run
-   * @param what description for people, such as "that a1 is the primary archive"
+   * @param what human-readable description, such as "that a1 is the primary archive"
    */
   void tell(String server, String step, long epoch, Signed record, String what) {
     carryOut(
@@ -382,10 +373,10 @@ final class RunSteps {
         WorkResult.VolumeSet.class);
   }
 
-  /** Compares two storages while clients write to both (rule R8). */
+  /** Compares two storage servers' data while clients write to both (rule R8). */
   Compared compare(Twins twins) {
     String comparing =
-        "comparing %s at %s and %s".formatted(twins.volume(), twins.target(), twins.standby());
+        "comparing %s on %s and %s".formatted(twins.volume(), twins.target(), twins.standby());
     notes.at(comparing);
     Compared found =
         result(() -> stub(ComparisonActivities.class, WATCH, comparing).compare(twins));
@@ -393,9 +384,8 @@ final class RunSteps {
     return found;
   }
 
-  /** Makes the storage and the proxies retry failed transfers. */
   void sendAgain(ProtectionRecord record) {
-    String sending = "sending again what is missing of " + record.volume();
+    String sending = "resending the missing data for " + record.volume();
     notes.at(sending);
     call(() -> {
       stub(PointActivities.class, SHORT, sending).sendAgain(record);
@@ -404,7 +394,7 @@ final class RunSteps {
     notes.did(sending);
   }
 
-  /** A step of the recovery of a dqlite cluster (rule P22). */
+  /** Executes one step of a dqlite cluster recovery (rule P22). */
   <R> R dqlite(String doing, Function<DqliteActivities, R> step) {
     notes.at(doing);
     R result = result(() -> step.apply(stub(DqliteActivities.class, WATCH, doing)));
@@ -421,7 +411,7 @@ final class RunSteps {
     return stub(ReservationActivities.class, SHORT, summary);
   }
 
-  /** Calls an activity. If it is refused, the run fails with the same refusal. */
+  /** Calls an activity. If the activity is refused, the run fails with the same refusal. */
   <R> R call(Supplier<R> activity) {
     try {
       return activity.get();
@@ -430,23 +420,19 @@ final class RunSteps {
     }
   }
 
-  /** Like {@link #call}, for an activity with a result. */
   private <R> R result(Supplier<R> activity) {
     return present(call(activity));
   }
 
-  /**
-   * Checks the result, because anybody can complete an activity in Temporal's web UI with any
-   * value.
-   */
+  /** Checks the result, because anyone can complete an activity with any value in the web UI. */
   private static <R> R present(R result) {
     if (result != null) return result;
     throw RefusalFailure.of(
-        Refusal.of(RefusalCode.BAD_INPUT, "a step was completed in Temporal without its result")
+        Refusal.of(RefusalCode.BAD_INPUT, "a step was marked complete in Temporal without a result")
             .next("start the run again"));
   }
 
-  /** Continues even if the run was cancelled, for work that must be completed. */
+  /** Runs work that must complete even if the run was cancelled. */
   <R> R detached(Supplier<R> work) {
     Object[] result = new Object[1];
     Workflow.newDetachedCancellationScope(() -> result[0] = call(work)).run();
@@ -455,12 +441,11 @@ final class RunSteps {
     return typed;
   }
 
-  /** Whether another run has taken over the volume: then nothing is undone (rule K2). */
+  /** Whether another run has taken over the volume. If so, nothing is rolled back (rule K2). */
   static boolean isSuperseded(TemporalFailure failure) {
     return RefusalFailure.isOf(failure, RefusalCode.SUPERSEDED);
   }
 
-  /** Whether the activity ended only because the run was cancelled. */
   private static boolean endedByCancel(ActivityFailure failure) {
     boolean refused =
         failure.getCause() instanceof ApplicationFailure application

@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import java.lang.reflect.ParameterizedType;
 import java.util.List;
 import java.util.Optional;
 
@@ -9,8 +10,8 @@ import java.util.Optional;
  * @param input type of its input
  * @param workflow class that a worker runs
  */
-public record RunType(Class<? extends RunInput> input, Class<? extends Run> workflow) {
-  /** The only list of these types. */
+public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> workflow) {
+  /** The single, authoritative list of run types. */
   public static final List<RunType> ALL =
       List.of(
           new RunType(AddVolume.Input.class, AddVolumeWorkflow.class),
@@ -55,5 +56,15 @@ public record RunType(Class<? extends RunInput> input, Class<? extends Run> work
   /** The names of all types, sorted. */
   public static List<String> names() {
     return ALL.stream().map(RunType::name).sorted().toList();
+  }
+
+  /** The record that a completed run returns. */
+  public Class<?> result() {
+    return resultOf(input);
+  }
+
+  static Class<?> resultOf(Class<?> input) {
+    var implemented = (ParameterizedType) input.getGenericInterfaces()[0];
+    return (Class<?>) implemented.getActualTypeArguments()[0];
   }
 }

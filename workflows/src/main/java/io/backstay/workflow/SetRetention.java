@@ -9,14 +9,14 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
 
-/** Sets the policy by which an archive removes old points of a volume (rule T1). */
+/** Sets a volume's retention policy at one archive (rule T1). */
 @WorkflowInterface
 public interface SetRetention extends Run {
   /**
    * @param archive server name; null for the volume's primary archive
    * @param policy null to keep all points
    */
-  record Input(String volume, String archive, RetentionPolicy policy) implements RunInput {
+  record Input(String volume, String archive, RetentionPolicy policy) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive != null) Names.require("server", archive);
@@ -48,7 +48,7 @@ public interface SetRetention extends Run {
   @WorkflowMethod(name = "SetRetention")
   Result run(Input input);
 
-  /** Gives the policy to the archive. */
+  /** Sends the policy to the archive. */
   final class Workflow extends SimpleRun implements SetRetention {
     public Workflow() {
       super(OperationKind.SET_RETENTION);

@@ -18,19 +18,16 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/**
- * Changes the settings of a volume's log while the volume is used (rule M3), or the device of a
- * volume.
- */
+/** Changes a volume's device, or changes its log settings while the volume is in use (rule M3). */
 @WorkflowInterface
 public interface SetVolume extends Run {
   /**
-   * Null fields stay as they are. The fields are the same as in {@link AddVolume.Input}.
+   * A null field means no change. The fields are the same as in {@link AddVolume.Input}.
    *
-   * @param rateLimit of the log to the proxy; {@link #NONE} removes the limit
-   * @param diffRateLimit of the diffs from a proxy to an archive, likewise
+   * @param rateLimit maximum rate of the log to the proxy; {@link #NONE} removes the limit
+   * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; same format
    * @param device path of the source of a plain volume, or the new path of a logged volume's data
-   *     device, as [NODE:]/absolute/path; not together with other fields
+   *     device, as [NODE:]/absolute/path; cannot be combined with other fields
    */
   record Input(
       String volume,
@@ -42,7 +39,7 @@ public interface SetVolume extends Run {
       String cutInterval,
       OnLogFull onLogFull,
       String device)
-      implements RunInput {
+      implements RunInput<Result> {
     public static final String NONE = "none";
 
     public Input {
@@ -57,11 +54,12 @@ public interface SetVolume extends Run {
               .anyMatch(Objects::nonNull);
       if (device != null && log)
         throw new IllegalArgumentException(
-            "device cannot be changed together with other settings: change those afterwards");
+            "'device' cannot be changed together with other settings: change the other"
+                + " settings afterwards");
       if (device != null) Place.parse("device", device);
       if (device == null && !log)
         throw new IllegalArgumentException(
-            "nothing to change was given: give at least one of proxies, releaseOn, compression,"
+            "nothing to change: specify at least one of proxies, releaseOn, compression,"
                 + " rateLimit, diffRateLimit, cutInterval, onLogFull, device");
     }
 
@@ -90,12 +88,12 @@ public interface SetVolume extends Run {
     public String summary() {
       return device == null
           ? "change the settings of " + volume
-          : "%s has its data at %s from now on".formatted(volume, device);
+          : "change the data path of %s to %s".formatted(volume, device);
     }
   }
 
   /**
-   * @param version of the volume's new record
+   * @param version version of the volume's new record
    * @param changes empty if nothing had to be changed
    */
   record Result(String volume, long version, List<VolumeSettings.Change> changes) {}
@@ -104,8 +102,8 @@ public interface SetVolume extends Run {
   Result run(Input input);
 
   /**
-   * Reserve, plan, write the record, apply it at the storage, release. Nothing is undone: the next
-   * start completes an interrupted run.
+   * Under a reservation, writes the new record and applies it at the storage server. Nothing is
+   * rolled back: a rerun completes an interrupted run.
    */
   final class Workflow extends StepwiseRun implements SetVolume {
     public Workflow() {
@@ -122,13 +120,13 @@ public interface SetVolume extends Run {
 
     private Result set(Input input, long epoch) {
       SetVolumePlan plan = steps.plan(choices -> choices.setVolume(input));
-      if (!plan.known()) goOn(plan, epoch);
+      if (!plan.known()) writeAndTell(plan, epoch);
       return new Result(plan.volume(), plan.record().version(), plan.changes());
     }
 
-    private void goOn(SetVolumePlan plan, long epoch) {
+    private void writeAndTell(SetVolumePlan plan, long epoch) {
       Signed signed = steps.writeRecord(epoch, plan.record());
-      // The new storage comes last, because the next start takes its record as proof of completion.
+      // Notify the new storage server last: if it has the record, a rerun assumes the work is done.
       for (String server : plan.told()) steps.tell(server, epoch, signed);
       if (plan.isNewThere()) {
         Order add =
@@ -142,7 +140,7 @@ public interface SetVolume extends Run {
       Order order =
           steps.order(
               plan.server(), "set-volume/" + plan.server(), epoch, new Work.SetVolume(signed));
-      String doing = "changing the settings of %s at %s".formatted(plan.volume(), plan.server());
+      String doing = "changing the settings of %s on %s".formatted(plan.volume(), plan.server());
       steps.carryOut(order, doing, WorkResult.VolumeSet.class);
     }
   }

@@ -11,26 +11,26 @@ import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
 
-/** Finds the retention policies in schedules that apply to many volumes. */
+/** Finds the shared retention policies, which are stored in multi-volume schedules. */
 public final class SharedRetentions {
   private SharedRetentions() {}
 
   /**
-   * The signed policy that an archive uses for a volume without its own policy, in the format of
-   * the run's input.
+   * The signed policy that an archive uses for a volume with no policy of its own, encoded for use
+   * in a run's input.
    */
   public static Optional<String> grant(
       Collection<ScheduleRecord> schedules, ProtectionRecord record, String archive) {
     return schedules.stream()
-        .filter(one -> of(one).filter(its -> its.covers(record.volume())).isPresent())
+        .filter(one -> of(one).filter(value -> value.covers(record.volume())).isPresent())
         .filter(one -> one.with().getOrDefault("archive", record.primary()).equals(archive))
         .map(one -> String.valueOf(one.with().get("grant")))
         .findFirst();
   }
 
   /**
-   * Whether a schedule applies a shared policy to the secondary copies at one archive. It leaves
-   * out volumes without such a copy, and has nothing to do if there is none.
+   * Whether a schedule applies a shared policy to the secondary copies at one archive. Such a
+   * schedule skips volumes that have no secondary copy there, and may have nothing to do.
    */
   public static boolean isOfOtherCopies(String run, Map<String, Object> with) {
     return run.equals(Retain.class.getSimpleName())
@@ -38,15 +38,15 @@ public final class SharedRetentions {
         && with.containsKey("archive");
   }
 
-  /** The policy in {@link #grant}. */
+  /** The policy contained in {@link #grant}. */
   public static Optional<RetentionPolicy> policy(
       Collection<ScheduleRecord> schedules, ProtectionRecord record, String archive) {
-    return grant(schedules, record, archive).flatMap(Grants::decode).map(its -> read(its).policy());
+    return grant(schedules, record, archive)
+        .flatMap(Grants::decode)
+        .map(signed -> read(signed).policy());
   }
 
-  /**
-   * The policy of one schedule. Its signature is not checked here, because the archive does that.
-   */
+  /** The policy of one schedule. Its signature is checked by the archive, not here. */
   public static Optional<SharedRetention> of(ScheduleRecord schedule) {
     if (!(schedule.with().get("grant") instanceof String grant)) return Optional.empty();
     return Grants.decode(grant).map(SharedRetentions::read);
@@ -56,7 +56,7 @@ public final class SharedRetentions {
     try {
       return Cbor.read(signed.content().toArray(), SharedRetention.class);
     } catch (MalformedFrameException e) {
-      throw new IllegalArgumentException("a schedule has no readable policy", e);
+      throw new IllegalArgumentException("cannot read a schedule's retention policy", e);
     }
   }
 }

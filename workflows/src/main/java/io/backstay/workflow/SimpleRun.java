@@ -11,9 +11,9 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * A run that plans, lets one server carry out one operation and returns its result. If the
- * operation requires it, the run reserves the volume (rule K2). Otherwise, it holds the point that
- * it reads (rule X10).
+ * A run that makes a plan, executes one operation on one server, and returns the result. If the
+ * operation needs a reservation, the run reserves the volume (rule K2). Otherwise, the run holds
+ * the point that it reads (rule X10).
  */
 abstract class SimpleRun extends StepwiseRun {
   private final OperationKind kind;
@@ -26,10 +26,10 @@ abstract class SimpleRun extends StepwiseRun {
   /**
    * @param planning chooses the server, in an activity
    * @param work work for the server
-   * @param type class of its result
+   * @param type class of the work's result
    */
   final <P extends Plan, W extends WorkResult, R> R run(
-      RunInput input,
+      RunInput<?> input,
       Function<PlanActivities, P> planning,
       Function<P, Work> work,
       Class<W> type,
@@ -53,7 +53,11 @@ abstract class SimpleRun extends StepwiseRun {
   }
 
   private <P extends Plan, W extends WorkResult, R> R withoutReservation(
-      RunInput input, P plan, Function<P, Work> work, Class<W> type, BiFunction<P, W, R> result) {
+      RunInput<?> input,
+      P plan,
+      Function<P, Work> work,
+      Class<W> type,
+      BiFunction<P, W, R> result) {
     if (plan instanceof PointPlan point) {
       Order order = steps.orderHolding(plan.server(), kind.word(), point.gid(), work.apply(plan));
       return result.apply(
@@ -63,7 +67,7 @@ abstract class SimpleRun extends StepwiseRun {
     return result.apply(plan, steps.carryOut(order, doing(input, plan), type));
   }
 
-  private static String doing(RunInput input, Plan plan) {
+  private static String doing(RunInput<?> input, Plan plan) {
     return "%s at %s".formatted(input.summary(), plan.server());
   }
 }

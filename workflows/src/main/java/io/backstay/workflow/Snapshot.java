@@ -13,6 +13,7 @@ import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Takes a snapshot of a logged volume and waits until an archive can restore it (rule M1). Does not
@@ -22,17 +23,19 @@ import java.util.Optional;
 public interface Snapshot extends Run {
   /**
    * @param label name, which need not be unique; null for none
-   * @param await false to end the run when the snapshot is taken; null for true
-   * @param request any word that distinguishes this request from others at the same time; null if
-   *     the workflow id does that
+   * @param await false to finish the run as soon as the snapshot is taken; null for true
+   * @param request any word that distinguishes this request from concurrent ones; null if the
+   *     workflow id is already unique
    */
-  record Input(String volume, String label, Boolean await, String request) implements RunInput {
+  record Input(String volume, String label, Boolean await, String request)
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       await = Objects.requireNonNullElse(await, true);
       if (label != null && (label.isBlank() || label.length() > Cut.LABEL_CHARACTERS_MAX))
         throw new IllegalArgumentException(
-            "a label has 1 to %d characters, not '%s'".formatted(Cut.LABEL_CHARACTERS_MAX, label));
+            "a label must have 1 to %d characters, not '%s'"
+                .formatted(Cut.LABEL_CHARACTERS_MAX, label));
       if (request != null) Names.require("request", request);
     }
 
@@ -53,19 +56,21 @@ public interface Snapshot extends Run {
   }
 
   /**
-   * @param time of the snapshot; it contains no later writes
-   * @param restorable whether an archive has confirmed that it can restore it
+   * @param time time of the snapshot; later writes are not included
+   * @param restorable whether an archive has confirmed that it can restore the snapshot
    * @param archive name of that archive; null if the run did not wait
    */
   record Result(
-      String volume, long gid, Instant time, String label, boolean restorable, String archive) {}
+      String volume,
+      long gid,
+      Instant time,
+      @Nullable String label,
+      boolean restorable,
+      @Nullable String archive) {}
 
   @WorkflowMethod(name = "Snapshot")
   Result run(Input input);
 
-  /**
-   * Plan, take the snapshot at the storage, wait until an archive has it. No reservation (rule K2).
-   */
   final class Workflow extends StepwiseRun implements Snapshot {
     public Workflow() {
       super(OperationKind.SNAPSHOT);
@@ -77,7 +82,7 @@ public interface Snapshot extends Run {
       SnapshotPlan plan = steps.plan(choices -> choices.snapshot(input));
       var work = new Work.Snapshot(Optional.ofNullable(input.label()));
       Order order = steps.order(plan.storage(), "snapshot", 0, work);
-      String doing = "taking a snapshot of %s at %s".formatted(plan.volume(), plan.storage());
+      String doing = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
       Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
       Optional<String> archive =
           input.await() ? Optional.of(archiveOf(cut, plan)) : Optional.empty();

@@ -9,7 +9,7 @@ public final class Span {
   private Span() {}
 
   /**
-   * @throws IllegalArgumentException if the text is not a duration, or a negative one
+   * @throws IllegalArgumentException if the text is not a duration, or is negative
    */
   public static Duration parse(String text) {
     String upper = text.strip().toUpperCase(Locale.ROOT);
@@ -31,6 +31,7 @@ public final class Span {
 
   private static IllegalArgumentException notASpan(String text) {
     return new IllegalArgumentException(
-        "'%s' is not a duration: write it as 90s, 15m, 2h, 1d or PT1H30M".formatted(text));
+        "'%s' is not a valid duration: use a form such as 90s, 15m, 2h, 1d or PT1H30M"
+            .formatted(text));
   }
 }

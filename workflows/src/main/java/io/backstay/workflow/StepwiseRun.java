@@ -3,7 +3,6 @@ package io.backstay.workflow;
 import io.backstay.activity.StepNews;
 import io.backstay.model.OperationKind;
 
-/** A workflow that consists of {@link RunSteps} and reports its progress. */
 abstract class StepwiseRun implements Run {
   final RunSteps steps;
 

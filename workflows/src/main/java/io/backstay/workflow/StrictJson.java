@@ -1,7 +1,7 @@
 package io.backstay.workflow;
 
 /**
- * A JSON object that people write: an input or an answer. It is read strictly, so that a typing
- * error is refused and never ignored.
+ * A JSON object written by a user: an input or an answer. It is parsed strictly, so that a typo is
+ * refused rather than ignored.
  */
 public interface StrictJson {}

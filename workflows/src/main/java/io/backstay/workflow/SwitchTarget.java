@@ -16,23 +16,23 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Makes a standby the target of a volume (rule R8): its log then goes to the archives. Until a
- * backup from the new target is complete, the old target protects the volume. Afterwards, the old
- * target is the standby.
+ * Promotes a volume's standby to target, the server whose log goes to the archives (rule R8). The
+ * old target protects the volume until a backup from the new target is complete, and then becomes
+ * the standby.
  */
 @WorkflowInterface
 public interface SwitchTarget extends Run {
   /**
    * @param to server name of the standby
-   * @param acceptDifference true to skip the comparison, so that the old target need not answer;
-   *     null for false
+   * @param acceptDifference true to skip the comparison, so that the old target need not be
+   *     reachable; null for false
    */
-  record Input(String volume, String to, Boolean acceptDifference) implements RunInput {
+  record Input(String volume, String to, Boolean acceptDifference) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (to == null)
         throw new IllegalArgumentException(
-            "to is missing: give the storage that becomes the target");
+            "'to' is missing: specify the new target storage server");
       Names.require("server", to);
       acceptDifference = Objects.requireNonNullElse(acceptDifference, false);
     }
@@ -54,10 +54,10 @@ public interface SwitchTarget extends Run {
   }
 
   /**
-   * @param before the former target
-   * @param version of the volume's record
-   * @param gid of the first point from the new target; null if the archive had one already
-   * @param bytesSent to make that point
+   * @param before the previous target
+   * @param version version of the volume's record
+   * @param gid first point from the new target; null if the archive already had one
+   * @param bytesSent bytes sent to create that point
    */
   record Result(
       String volume, String target, String before, long version, Long gid, long bytesSent) {}
@@ -66,8 +66,9 @@ public interface SwitchTarget extends Run {
   Result run(Input input);
 
   /**
-   * Compare both storages, name the standby as successor, back up from there, make it the target.
-   * The old target gets the new record from the catalog, even if it is away now.
+   * Compares both storage servers, marks the standby as successor, takes a backup from it, and
+   * makes it the target. The old target need not be reachable: it gets the new record from the
+   * catalog.
    */
   final class Workflow extends StepwiseRun implements SwitchTarget {
     public Workflow() {
@@ -123,9 +124,8 @@ public interface SwitchTarget extends Run {
       return steps.reserved(epoch -> {
         SwitchTargetPlan plan = steps.plan(choices -> choices.switchTarget(input, step));
         Signed signed = steps.writeRecord(epoch, plan.record());
-        // The archive comes first, because it must know the successor when that begins to send.
-        // This is repeated if an earlier attempt was interrupted after it made the standby the
-        // target.
+        // Notify the archive first: it must know the successor before the successor starts sending.
+        // The notifications are repeated if an earlier attempt was interrupted after the switch.
         boolean isGivenUp = step == Step.GIVE_UP && !plan.isTarget();
         for (String server : isGivenUp ? List.<String>of() : plan.told())
           steps.tell(server, epoch, signed);

@@ -10,32 +10,33 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Adds a second archive to the continuous backup of a volume, so that it gets each point at the
- * same time as the primary one, or removes it again (rule R5).
+ * Starts or stops a volume's continuous backup to an archive (rule R5). An added archive receives
+ * each point at the same time as the primary.
  *
  * <p>No diff is lost during the change. After the record is changed, a snapshot is taken.
  * Replication copies everything up to this snapshot. Later diffs are sent under the new record, so
- * a proxy keeps them until this archive has them, too. The snapshot is needed because an idle
+ * a proxy keeps them until they reach the added archive too. The snapshot is needed because an idle
  * volume makes no cuts.
  */
 @WorkflowInterface
 public interface Synchronize extends Run {
   /**
    * @param archive server name of the archive
-   * @param stop true to end this, so that the archive gets points only by replications; null for
-   *     false
-   * @param rateLimit of the first replications, such as "100MiB/s"; null for no limit
+   * @param stop true to stop sending the log, so that the archive gets points only by replication;
+   *     null for false
+   * @param rateLimit limit for the initial replications, such as "100MiB/s"; null for no limit
    */
-  record Input(String volume, String archive, Boolean stop, String rateLimit) implements RunInput {
+  record Input(String volume, String archive, Boolean stop, String rateLimit)
+      implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive == null)
         throw new IllegalArgumentException(
-            "archive is missing: give the archive that should get the log");
+            "'archive' is missing: specify the archive that should receive the log");
       Names.require("server", archive);
       stop = Objects.requireNonNullElse(stop, false);
       if (stop && rateLimit != null)
-        throw new IllegalArgumentException("rateLimit is not possible together with stop");
+        throw new IllegalArgumentException("'rateLimit' cannot be combined with 'stop'");
       Rate.bytesPerSecond(rateLimit);
     }
 
@@ -52,16 +53,15 @@ public interface Synchronize extends Run {
     @Override
     public String summary() {
       return stop
-          ? "the log of %s no longer goes to %s".formatted(volume, archive)
-          : "the log of %s also goes to %s".formatted(volume, archive);
+          ? "the log of %s is no longer sent to %s".formatted(volume, archive)
+          : "the log of %s is also sent to %s".formatted(volume, archive);
     }
   }
 
   /**
-   * @param synchronous whether the archive gets the log now
-   * @param version of the volume's record
-   * @param gid of a point at the archive, after which it gets all changes from the log; null after
-   *     a stop
+   * @param synchronous whether the archive now receives the log
+   * @param version version of the volume's record
+   * @param gid the point after which the archive gets all changes from the log; null after a stop
    * @param bytesSent bytes sent by the replications
    */
   record Result(
@@ -70,7 +70,7 @@ public interface Synchronize extends Run {
   @WorkflowMethod(name = "Synchronize")
   Result run(Input input);
 
-  /** Replicate, write the record, take a snapshot, replicate up to the snapshot (rule R5). */
+  /** Replicates, writes the record, takes a snapshot, and replicates up to it (rule R5). */
   final class Workflow extends StepwiseRun implements Synchronize {
     public Workflow() {
       super(OperationKind.SYNCHRONIZE);
@@ -79,7 +79,7 @@ public interface Synchronize extends Run {
     @Override
     public Result run(Input input) {
       steps.begin(input);
-      // Checks first, so that an impossible request is refused before any data are sent.
+      // Checks first, so that an impossible request is refused before any data is sent.
       steps.plan(choices -> choices.synchronize(input));
       Result result = input.stop() ? stopped(input) : begun(input);
       steps.notes().over();
@@ -120,7 +120,7 @@ public interface Synchronize extends Run {
                   "copies/" + server,
                   epoch,
                   signed,
-                  "who gets the log of " + plan.volume());
+                  "which archives receive the log of " + plan.volume());
             return plan;
           });
     }

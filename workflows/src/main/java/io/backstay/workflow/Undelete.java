@@ -12,27 +12,28 @@ import io.temporal.failure.ApplicationFailure;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/** Brings a volume back that was cleared, with all its points (rule U13). */
+/** Recovers a cleared volume with all its points (rule U13). */
 @WorkflowInterface
 public interface Undelete extends Run {
   /**
-   * @param copy the one to bring back if the name was cleared several times, such as
+   * @param copy the copy to recover if several volumes with this name were cleared, such as
    *     "vol0~2026-12-23"; null for the newest
    */
-  record Input(String volume, String copy) implements RunInput {
+  record Input(String volume, String copy) implements RunInput<Result> {
     public Input {
       Names.requireNew("volume", volume);
       if (copy != null && !Names.volumeOf(Names.require("volume", copy)).equals(volume))
-        throw new IllegalArgumentException("%s is no copy of %s".formatted(copy, volume));
+        throw new IllegalArgumentException("%s is not a copy of %s".formatted(copy, volume));
     }
 
-    /** By the name of the volume, or of its copy. */
+    /** Accepts the name of a volume or of one of its retained copies. */
     public static Input of(String name) {
-      return new Input(Names.volumeOf(name), Names.isPutAside(name) ? name : null);
+      return new Input(Names.volumeOf(name), Names.isSetAside(name) ? name : null);
     }
 
-    /** The name as a user gives it. */
+    /** The name as the user specifies it. */
     public String name() {
       return copy == null ? volume : copy;
     }
@@ -54,19 +55,19 @@ public interface Undelete extends Run {
   }
 
   /**
-   * @param archives that have its points again
-   * @param storage that should serve or read it
-   * @param trouble the reason why the storage does not have it; null if it has
+   * @param archives archives that have recovered the volume's points
+   * @param storage the storage server that should serve or read the volume
+   * @param trouble why that server does not have the volume; null if it does
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)
-  record Result(String volume, List<String> archives, String storage, String trouble) {}
+  record Result(String volume, List<String> archives, String storage, @Nullable String trouble) {}
 
   @WorkflowMethod(name = "Undelete")
   Result run(Input input);
 
   /**
-   * Write the record, then add the volume at its archives and its storage. They find what they have
-   * kept. The next start completes an interrupted run.
+   * Writes the record, then adds the volume to its archives and storage server. Each server finds
+   * the data that it retained. A rerun completes an interrupted run.
    */
   final class Workflow extends StepwiseRun implements Undelete {
     public Workflow() {
@@ -93,7 +94,10 @@ public interface Undelete extends Run {
         add(storage, signed, epoch);
       } catch (ApplicationFailure refused) {
         if (RunSteps.isSuperseded(refused)) throw refused;
-        trouble = refused.getOriginalMessage(); // Its device may be gone. The points are back.
+        trouble =
+            refused
+                .getOriginalMessage(); // The volume's device may be gone, but the points have been
+        // recovered.
       }
       return new Result(plan.volume(), plan.archives(), storage, trouble);
     }
@@ -101,7 +105,7 @@ public interface Undelete extends Run {
     private void add(String server, Signed signed, long epoch) {
       Order order =
           steps.order(server, AddVolume.Input.step(server), epoch, new Work.AddVolume(signed));
-      steps.carryOut(order, "bringing it back at " + server, WorkResult.VolumeAdded.class);
+      steps.carryOut(order, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
     }
   }
 }

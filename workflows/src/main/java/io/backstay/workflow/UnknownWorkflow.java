@@ -7,10 +7,7 @@ import io.temporal.common.converter.EncodedValues;
 import io.temporal.workflow.DynamicWorkflow;
 import io.temporal.workflow.Workflow;
 
-/**
- * Handles unknown workflow types: the run fails at once and lists the existing types, instead of
- * hanging (rule F3).
- */
+/** Fails a run of unknown type so that it does not hang. Lists the known types (rule F3). */
 public final class UnknownWorkflow implements DynamicWorkflow {
   @Override
   public Object execute(EncodedValues args) {
@@ -19,6 +16,6 @@ public final class UnknownWorkflow implements DynamicWorkflow {
                 RefusalCode.UNKNOWN_WORKFLOW,
                 "there is no workflow '%s'".formatted(Workflow.getInfo().getWorkflowType()))
             .found("there are " + String.join(", ", RunType.names()))
-            .next("write the name exactly like this"));
+            .next("use one of these names, exactly as shown"));
   }
 }

@@ -8,10 +8,11 @@ import io.backstay.policy.ChosenPoint;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a point like a restore and compares it with the stored checksums and with the hashes of the
- * source. If there is a difference, the run fails with {@code verification-failed}.
+ * Reads a point as a restore would, and compares it with the stored checksums and with the hashes
+ * of the source. If there is a difference, the run fails with {@code verification-failed}.
  */
 @WorkflowInterface
 public interface VerifyRestore extends Run {
@@ -22,7 +23,7 @@ public interface VerifyRestore extends Run {
    * @param archive server name; null for the volume's primary archive
    */
   record Input(String volume, Long gid, Instant at, String label, String maxGap, String archive)
-      implements RunInput {
+      implements RunInput<Result> {
     /** Verifies a point of the primary archive. */
     public Input(String volume, Long gid) {
       this(volume, gid, null);
@@ -66,9 +67,10 @@ public interface VerifyRestore extends Run {
   }
 
   /**
-   * @param bytesCompared bytes whose checksum and source hash were both correct
-   * @param time of the point
-   * @param gapSeconds from that time to the requested time (rule M4); null if no time was requested
+   * @param bytesCompared number of bytes that matched both the checksum and the source hash
+   * @param time time of the point
+   * @param gapSeconds seconds from the point to the requested time (rule M4); null if no time was
+   *     requested
    * @param gapEvidence reason why the point is valid for the requested time; null if no time was
    *     requested
    */
@@ -79,12 +81,12 @@ public interface VerifyRestore extends Run {
       double seconds,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.Evidence gapEvidence) {}
+      ChosenPoint.@Nullable Evidence gapEvidence) {}
 
   @WorkflowMethod(name = "VerifyRestore")
   Result run(Input input);
 
-  /** Lets the archive read and compare the point. */
+  /** Tells the archive to read and compare the point. */
   final class Workflow extends SimpleRun implements VerifyRestore {
     public Workflow() {
       super(OperationKind.VERIFY);

@@ -6,10 +6,11 @@ import io.backstay.model.WorkResult;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Proves that an archive has the same data as the source, while clients write to it (rule P13). If
- * there is a difference, the run fails with {@code verification-failed}.
+ * Verifies an archive against the source, even while clients are writing (rule P13). If there is a
+ * difference, the run fails with {@code verification-failed}.
  */
 @WorkflowInterface
 public interface VerifySource extends Run {
@@ -17,7 +18,7 @@ public interface VerifySource extends Run {
    * @param archive server name; null for the volume's primary archive
    * @param rateLimit such as "100MiB/s"; null for no limit
    */
-  record Input(String volume, String archive, String rateLimit) implements RunInput {
+  record Input(String volume, String archive, String rateLimit) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive != null) Names.require("server", archive);
@@ -41,11 +42,11 @@ public interface VerifySource extends Run {
   }
 
   /**
-   * @param gid of the newest point that was compared
-   * @param proven whether all data were compared and are equal
-   * @param bytesCompared number of bytes that are certainly equal
-   * @param time of the point
-   * @param reason why nothing is proven; null if {@code proven}
+   * @param gid the newest point that was compared
+   * @param proven whether all data was compared and matched
+   * @param bytesCompared number of bytes known to match
+   * @param time time of the point
+   * @param reason why the comparison was inconclusive; null if {@code proven}
    */
   record Result(
       String volume,
@@ -55,12 +56,12 @@ public interface VerifySource extends Run {
       long bytesCompared,
       double seconds,
       Instant time,
-      String reason) {}
+      @Nullable String reason) {}
 
   @WorkflowMethod(name = "VerifySource")
   Result run(Input input);
 
-  /** Lets the archive compare its newest points with the source. */
+  /** Tells the archive to compare its newest points with the source. */
   final class Workflow extends SimpleRun implements VerifySource {
     public Workflow() {
       super(OperationKind.VERIFY);

@@ -8,8 +8,8 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
- * Selects a point, in inputs and on the command line: by gid, time or label, or the newest one if
- * none is given.
+ * Selects a point by gid, time or label; the default is the newest point. Used in inputs and on the
+ * command line.
  *
  * @param at selects the newest point that is valid for this time (rule M4)
  * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
@@ -21,15 +21,15 @@ public record WhichPoint(Long gid, Instant at, String label, String maxGap) {
   public WhichPoint {
     if (Stream.of(gid, at, label).filter(Objects::nonNull).count() > 1) {
       throw new IllegalArgumentException(
-          "give one of gid, at and label, not several: gid %s, at %s, label %s"
+          "specify only one of 'gid', 'at' and 'label'; got gid %s, at %s, label %s"
               .formatted(gid, at, label));
     }
     if (label != null && label.length() > Cut.LABEL_CHARACTERS_MAX)
       throw new IllegalArgumentException(
-          "a label has at most %d characters".formatted(Cut.LABEL_CHARACTERS_MAX));
+          "a label can have at most %d characters".formatted(Cut.LABEL_CHARACTERS_MAX));
     if (gid != null && gid < 0) throw new IllegalArgumentException("gid is negative: " + gid);
     if (maxGap != null && at == null) {
-      throw new IllegalArgumentException("maxGap is only possible together with at");
+      throw new IllegalArgumentException("'maxGap' requires 'at'");
     }
     if (maxGap != null) Span.parse(maxGap);
   }
@@ -39,7 +39,8 @@ public record WhichPoint(Long gid, Instant at, String label, String maxGap) {
    */
   public void requireNamed() {
     if (isNewest())
-      throw new IllegalArgumentException("no point was given: give one of gid, at and label");
+      throw new IllegalArgumentException(
+          "no restore point was specified: set 'gid', 'at' or 'label'");
   }
 
   /** Whether no point is given. */

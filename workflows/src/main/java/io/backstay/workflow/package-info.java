@@ -1,5 +1,5 @@
 /**
- * The workflows: order, timers and compensation of all operations with more than one step (rule
- * F2). Names, inputs and results are a public interface and must stay compatible.
+ * The workflows, which define the step order, timers and rollback of every multi-step operation
+ * (rule F2). Their names, inputs and results are a public interface and must stay compatible.
  */
 package io.backstay.workflow;

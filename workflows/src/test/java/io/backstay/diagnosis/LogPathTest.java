@@ -10,6 +10,7 @@ import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;
@@ -37,18 +38,20 @@ class LogPathTest {
 
   private LogPath path(String server, Reply.VolumeFacts facts) {
     ProtectionRecord record =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            4096,
-            "/dev/x",
-            "s0",
-            List.of("a0", "a1"),
-            "a0",
-            Optional.of(new LogPlan("/dev/l", 4 * GIB, 1 << 26, onFull, cutSeconds)),
-            Optional.of(
-                new Shipping(List.of("p0"), releaseOn, Shipping.NONE.compression(), 0, 0L)));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(4096)
+            .device("/dev/x")
+            .storage("s0")
+            .archives(List.of("a0", "a1"))
+            .primary("a0")
+            .log(Optional.of(new LogPlan("/dev/l", 4 * GIB, 1 << 26, onFull, cutSeconds)))
+            .shipping(
+                Optional.of(
+                    new Shipping(List.of("p0"), releaseOn, Shipping.NONE.compression(), 0, 0L)))
+            .build();
     Map<String, Reply.Volumes> heard = new TreeMap<>(up);
     heard.put(server, new Reply.Volumes(List.of(facts)));
     Evidence evidence = new Evidence("c0", Condition.FINE, record, heard, Map.of(), NOW);
@@ -83,7 +86,7 @@ class LogPathTest {
             Optional.empty(),
             Optional.empty());
     Reply.LogFacts log =
-        new Reply.LogFacts(
+        Brief.logFacts(
             "nbd:",
             used,
             4 * GIB,
@@ -101,43 +104,43 @@ class LogPathTest {
   }
 
   @Test
-  void aLogThatNobodyTakesIsToldWithTheCommandThatHelps() {
+  void aLogThatNoProxyAcceptsIsReportedWithTheCommandThatHelps() {
     assertThat(log(GIB, GIB, LONG_AGO, SOON))
         .contains(
-            "its log will be full in 2 h 10 min, because no proxy accepts it: 1.0 GiB of 4.0 GiB used. Then new writes are no longer backed up; run: backstay up");
+            "its log will be full in 2 h 10 min because no proxy is accepting it (1.0 GiB of 4.0 GiB used). Once it is full, new writes will no longer be backed up; run: backstay up");
     up.put("p0", new Reply.Volumes(List.of()));
     onFull = OnLogFull.BLOCK;
     assertThat(log(GIB, GIB, LONG_AGO, SOON).orElseThrow())
-        .endsWith("Then clients have to wait; run: backstay kick vol0");
+        .endsWith("Once it is full, client writes will block; run: backstay kick vol0");
   }
 
   @Test
-  void whatIsFarAwayOrOnlyBeganIsNotTold() {
+  void aLogFarFromFullOrOnlyBrieflyFailingIsNotReported() {
     assertThat(log(GIB, GIB, LONG_AGO, 90_000)).isEmpty();
     assertThat(log(GIB, GIB, Optional.of(NOW.minusSeconds(5)), SOON)).isEmpty();
     assertThat(log(GIB, GIB, Optional.empty(), SOON)).as("it is sent").isEmpty();
   }
 
   @Test
-  void aLogThatIsSentTooSlowlyIsToldFromItsHalfOn() {
+  void aLogThatIsSentTooSlowlyIsReportedOnceItIsHalfFull() {
     assertThat(log(3 * GIB, 3 * GIB, Optional.empty(), SOON).orElseThrow())
-        .contains("because it grows faster than it is sent")
+        .contains("because it is growing faster than it can be sent")
         .endsWith("run: backstay volume set vol0 --on-log-full block");
     releaseOn = ReleaseOn.ARCHIVE;
     assertThat(log(3 * GIB, 0, Optional.empty(), SOON).orElseThrow())
-        .contains("because not all archives have it yet")
+        .contains("because it has not reached all archives yet")
         .endsWith("run: backstay volume set vol0 --release-on proxy");
   }
 
   @Test
-  void aProxyIsToldWithTheArchiveThatItWaitsFor() {
+  void aProxyIsReportedWithTheArchiveThatItWaitsFor() {
     Reply.Delivery late =
         new Reply.Delivery("a1", 4, 4096, LONG_AGO, LONG_AGO, Optional.of("refused"));
     Reply.Delivery fine =
         new Reply.Delivery("a0", 0, 0, Optional.empty(), Optional.empty(), Optional.empty());
     assertThat(spool(SOON, fine, late))
         .contains(
-            "p0 will be full in 2 h 10 min, because its diffs wait for a1. Then the log stays at the storage; run: backstay up");
+            "p0 will be full in 2 h 10 min because its diffs are waiting to be delivered to a1. Once it is full, the log will accumulate on the storage server; run: backstay up");
     assertThat(spool(90_000, fine, late)).isEmpty();
     assertThat(spool(SOON, fine)).isEmpty();
   }
@@ -149,7 +152,8 @@ class LogPathTest {
     assertThat(delaysOfDiffs(NOW.minusSeconds(120)))
         .singleElement()
         .asString()
-        .startsWith("its changes reach a0 late: 4.0 KiB are waiting at p0, the oldest for 2 min");
+        .startsWith(
+            "delivery to a0 is lagging: 4.0 KiB is waiting on p0, and the oldest change is 2 min 0 s old");
   }
 
   private List<String> delaysOfDiffs(Instant oldest) {
@@ -166,7 +170,7 @@ class LogPathTest {
   @Test
   void writesAreLateOnlyAfterTheirCutWasDue() {
     Optional<Instant> written = Optional.of(NOW.minusSeconds(120));
-    assertThat(delaysOfLog(written)).singleElement().asString().contains("sent late");
+    assertThat(delaysOfLog(written)).singleElement().asString().contains("log shipping is lagging");
     cutSeconds = 600;
     assertThat(delaysOfLog(written)).isEmpty();
   }
@@ -176,7 +180,10 @@ class LogPathTest {
     archivedUntil(NOW.minusSeconds(10));
     assertThat(delaysOfLog(Optional.empty())).isEmpty();
     archivedUntil(NOW.minusSeconds(120));
-    assertThat(delaysOfLog(Optional.empty())).singleElement().asString().contains("is not cut");
+    assertThat(delaysOfLog(Optional.empty()))
+        .singleElement()
+        .asString()
+        .contains("no new cuts are being made");
   }
 
   private void archivedUntil(Instant time) {
@@ -191,7 +198,7 @@ class LogPathTest {
             Optional.empty(),
             false);
     var archive =
-        new Reply.ArchiveFacts(
+        Brief.archiveFacts(
             Optional.empty(), Optional.of(chain), Optional.empty(), Optional.empty());
     var facts =
         new Reply.VolumeFacts(
@@ -221,7 +228,7 @@ class LogPathTest {
             oldestUnsent,
             Optional.empty());
     var log =
-        new Reply.LogFacts(
+        Brief.logFacts(
             "nbd:",
             4096,
             GIB,

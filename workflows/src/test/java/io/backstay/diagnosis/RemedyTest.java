@@ -9,13 +9,13 @@ import org.junit.jupiter.api.Test;
 /** Commands for another host (rule N7). */
 class RemedyTest {
   @Test
-  void aCommandThatOnlyTheFirstHostKnowsIsShownWithSsh() {
+  void aCommandThatMustRunOnTheFirstHostIsShownWithSsh() {
     Remedy kick = Remedy.harmless(Way.RESTART, new Step.Kick("vol0"), new Step.Up(List.of()));
     assertThat(kick.givenAt("h1").command()).isEqualTo("ssh h1 backstay kick vol0 && backstay up");
   }
 
   @Test
-  void theOtherHostGetsQuotedWordsAsOne() {
+  void quotedArgumentsReachTheOtherHostAsOneWord() {
     Step ended = new Step.EndRun("full-backup/my vol");
     assertThat(new Step.OnHost("h1", ended).command())
         .isEqualTo("ssh h1 \"%s\"".formatted(ended.command()))

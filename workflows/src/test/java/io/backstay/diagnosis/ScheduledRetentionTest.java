@@ -47,8 +47,16 @@ class ScheduledRetentionTest {
   }
 
   private static ProtectionRecord record(String volume) {
-    return new ProtectionRecord(
-        1, volume, VolumeKind.PLAIN, 4096, "/dev/x", "s0", List.of("a0"), "a0");
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume(volume)
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(4096)
+        .device("/dev/x")
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .build();
   }
 
   private static Reply.VolumeFacts facts(String volume, RetentionFacts retention) {
@@ -82,7 +90,7 @@ class ScheduledRetentionTest {
   }
 
   @Test
-  void theAutomaticScheduleTakesOnlyCopiesThatAreDue() {
+  void theAutomaticScheduleSelectsOnlyCopiesThatAreDue() {
     Reply.Volumes there =
         new Reply.Volumes(
             List.of(
@@ -130,7 +138,7 @@ class ScheduledRetentionTest {
   }
 
   @Test
-  void aPolicyOfAnOlderBuildIsAFindingThatOnlyAPersonResolves() {
+  void aPolicyFromAnOlderBuildIsAFindingThatOnlyAnOperatorResolves() {
     Problem problem = findings(OF_OLDER_BUILD, known(AUTOMATIC)).getFirst();
     assertThat(problem.remedy().command())
         .isEqualTo(

@@ -3,6 +3,7 @@ package io.backstay.diagnosis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.VolumeKind;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +41,7 @@ class UnknownVolumeTest {
 
   private static final Optional<Reply.ArchiveFacts> ARCHIVE =
       Optional.of(
-          new Reply.ArchiveFacts(
+          Brief.archiveFacts(
               Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()));
 
   private static final Optional<Reply.SpoolFacts> SPOOL =
@@ -48,7 +49,7 @@ class UnknownVolumeTest {
           new Reply.SpoolFacts(
               0, 0, Optional.empty(), 0, List.of(), Optional.empty(), Optional.empty()));
 
-  /** By rule P20. */
+  /** Rule P20. */
   @Test
   void aVolumeAtAStorageOrArchiveThatTheCatalogDoesNotKnowIsOfferedForAdoption() {
     Map<String, Reply.Volumes> answers =
@@ -68,7 +69,7 @@ class UnknownVolumeTest {
   }
 
   @Test
-  void whatWasClearedOrIsOnlyAtAProxyIsNoVolume() {
+  void clearedAndProxyOnlyVolumesAreIgnored() {
     assertThat(
             UnknownVolume.of(
                 Set.of(),

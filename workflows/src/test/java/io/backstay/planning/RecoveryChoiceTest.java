@@ -12,6 +12,7 @@ import io.backstay.policy.RecoveryPlan;
 import io.backstay.policy.RecoveryPlan.Step;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.time.Instant;
@@ -31,9 +32,18 @@ class RecoveryChoiceTest {
   }
 
   private static RecoveryPlan next(List<String> archives, ReportedProblem.Kind kind) {
-    var damage = Optional.of(new ReportedProblem(kind, "stored data at a0 are damaged"));
+    var damage = Optional.of(new ReportedProblem(kind, "stored data on a0 is damaged"));
     ProtectionRecord record =
-        new ProtectionRecord(1, "vol0", VolumeKind.PLAIN, 4096, "/dev/x", "s0", archives, "a0");
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(4096)
+            .device("/dev/x")
+            .storage("s0")
+            .archives(archives)
+            .primary("a0")
+            .build();
     Evidence evidence =
         new Evidence(
             "c0",
@@ -65,7 +75,7 @@ class RecoveryChoiceTest {
                 Optional.empty(),
                 Optional.empty(),
                 Optional.of(
-                    new Reply.ArchiveFacts(
+                    Brief.archiveFacts(
                         Optional.of(POINT),
                         Optional.empty(),
                         Optional.empty(),
@@ -73,16 +83,16 @@ class RecoveryChoiceTest {
   }
 
   @Test
-  void anotherArchiveHealsIt() {
+  void aDamagedArchiveIsHealedByAnother() {
     RecoveryPlan plan = next(List.of("a0", "a1"));
     assertThat(plan.step()).isEqualTo(Step.RUN);
     assertThat(plan.run()).isEqualTo("Heal");
-    assertThat(plan.finding()).isEqualTo("stored data at a0 are damaged");
+    assertThat(plan.finding()).isEqualTo("stored data on a0 is damaged");
     assertThat(plan.input()).containsEntry("archive", "a0");
   }
 
   @Test
-  void withoutAnotherArchiveTheSourceIsComparedWithIt() {
+  void aDamagedArchiveIsComparedWithTheSourceIfThereIsNoOther() {
     RecoveryPlan plan = next(List.of("a0"));
     assertThat(plan.step()).isEqualTo(Step.RUN);
     assertThat(plan.run()).isEqualTo("HashBackup");
@@ -90,7 +100,7 @@ class RecoveryChoiceTest {
 
   /** Otherwise a recovery would report "protected again" while the diagnosis still finds damage. */
   @Test
-  void whatNoOtherArchiveCouldHealNeedsAFullBackup() {
+  void damageThatNoOtherArchiveCouldHealNeedsAFullBackup() {
     RecoveryPlan plan = next(List.of("a0", "a1"), ReportedProblem.Kind.NOT_HEALED);
     assertThat(plan.step()).isEqualTo(Step.RUN);
     assertThat(plan.run()).isEqualTo("FullBackup");
@@ -102,7 +112,7 @@ class RecoveryChoiceTest {
   }
 
   @Test
-  void filesThatCannotBeReadAreNoSuccess() {
+  void unreadableFilesDoNotCountAsSuccess() {
     assertThat(next(List.of("a0"), ReportedProblem.Kind.UNREADABLE).step()).isEqualTo(Step.GIVE_UP);
   }
 }

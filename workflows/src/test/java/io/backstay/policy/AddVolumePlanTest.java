@@ -18,6 +18,7 @@ import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,12 +44,20 @@ class AddVolumePlanTest {
   }
 
   private static ProtectionRecord record(long bytes, String storage, String... archives) {
-    return new ProtectionRecord(
-        1, "vol0", VolumeKind.PLAIN, bytes, "/dev/x", storage, List.of(archives), archives[0]);
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(bytes)
+        .device("/dev/x")
+        .storage(storage)
+        .archives(List.of(archives))
+        .primary(archives[0])
+        .build();
   }
 
   private static CatalogView group(ServerRecord... servers) {
-    return new CatalogView(
+    return Brief.catalogView(
         new CatalogMark(new History("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -114,7 +123,7 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void onOneMachineNothingMustBeNamed() throws Exception {
+  void noServerNeedsToBeNamedOnASingleHost() throws Exception {
     CatalogView view =
         group(server("a1", Role.ARCHIVE, "n0"), A0, server("s1", Role.STORAGE, "n0"), S0, P0);
     AddVolumePlan.Parties parties = AddVolumePlan.servers(view, wanted(null, null), Set.of());
@@ -156,13 +165,13 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void theLogOfAVolumeGoesByWayOfAllProxiesUnlessSomeAreNamed() throws Exception {
+  void theLogGoesThroughAllProxiesUnlessSomeAreNamed() throws Exception {
     var usual = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE));
     AddVolumePlan plan = addLogged(usual, null, S0, P1, P0, A0);
     assertThat(plan.record().shipping()).contains(Shipping.by(List.of("p0", "p1")));
     assertThat(plan.record().log().orElseThrow().cutInterval()).isEqualTo(Duration.ofSeconds(5));
     assertThat(plan.servers()).as("proxies learn of it with its log").containsExactly("s0", "a0");
-    assertThat(plan.words()).endsWith("logged, at s0, a0, its log through p0, p1");
+    assertThat(plan.words()).endsWith("(logged) on s0, a0, sending its log through p0, p1");
 
     Shipping wish =
         new Shipping(
@@ -175,14 +184,14 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void aPlainVolumeIsNotSentByWayOfProxies() throws Exception {
+  void aPlainVolumeUsesNoProxies() throws Exception {
     assertThat(AddVolumePlan.servers(group(S0, P0, A0), wanted(null, null), Set.of()).proxies())
         .isEmpty();
   }
 
-  /** By rule H7. */
+  /** Rule H7. */
   @Test
-  void allCopiesGetTheLogAndThoseOfAPlainVolumeEachBackup() throws Exception {
+  void allCopiesGetTheLogOrEachBackupOfAPlainVolume() throws Exception {
     var logged = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE), "a0", "a1");
     assertThat(addLogged(logged, null, S0, P0, A0, A1).record().archives())
         .containsExactly("a0", "a1");
@@ -201,7 +210,7 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void aHalfRegisteredVolumeKeepsTheProxiesThatTheGroupHadUnlessOthersAreNamed() throws Exception {
+  void aHalfRegisteredVolumeKeepsItsProxiesUnlessOthersAreNamed() throws Exception {
     var usual = wanted(VolumeKind.LOGGED, null, null, log(null, Shipping.NONE));
     ProtectionRecord existing = addLogged(usual, null, S0, P0, A0).record();
     AddVolumePlan plan = addLogged(usual, existing, S0, P0, P1, A0);
@@ -216,7 +225,7 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void aLogThatIsTooSmallIsRefusedWithTheSmallestThatWorks() {
+  void aLogThatIsTooSmallIsRefusedWithTheMinimumSize() {
     AddVolumePlan.WantedLog wanted =
         new AddVolumePlan.WantedLog(
             Optional.empty(),
@@ -256,7 +265,7 @@ class AddVolumePlanTest {
   }
 
   @Test
-  void aHalfRegisteredVolumeIsCompletedUnderTheRecordItHas() throws Exception {
+  void aHalfRegisteredVolumeIsCompletedWithItsExistingRecord() throws Exception {
     ProtectionRecord existing = record(4096, "s0", "a0");
     AddVolumePlan plan = add(device(8192), existing, "s0");
     assertThat(plan.servers()).containsExactly("a0");
@@ -281,25 +290,27 @@ class AddVolumePlanTest {
     assertThat(ClearVolumePlan.choose(HEAD, record, Set.of("s0", "a0"), List.of("a2")).servers())
         .as("a copy that was left at an archive goes, too")
         .containsExactly("a2", "a0", "s0");
-    assertThat(clear(record).words()).isEqualTo("no server knows vol0 any more: remove its record");
+    assertThat(clear(record).words())
+        .isEqualTo("vol0 no longer exists on any server: remove its record");
   }
 
   /** As long as the storage has the volume, it reports it to every proxy (rule M3). */
   @Test
-  void proxiesForgetAVolumeWhenItsStorageHas() throws Exception {
+  void proxiesRemoveAVolumeAfterItsStorageDoes() throws Exception {
     ProtectionRecord plain = record(4096, "s0", "a0", "a1");
     ProtectionRecord logged =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            4096,
-            "/dev/x",
-            "s0",
-            plain.archives(),
-            "a0",
-            Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26)),
-            Optional.of(Shipping.by(List.of("p1", "p0"))));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(4096)
+            .device("/dev/x")
+            .storage("s0")
+            .archives(plain.archives())
+            .primary("a0")
+            .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
+            .shipping(Optional.of(Shipping.by(List.of("p1", "p0"))))
+            .build();
     assertThat(clear(logged, "s0", "a0", "a1").servers())
         .containsExactly("a0", "a1", "s0", "p1", "p0");
     assertThat(clear(logged).servers()).containsExactly("p1", "p0");

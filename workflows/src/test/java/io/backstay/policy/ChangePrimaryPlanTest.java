@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;
@@ -17,27 +17,28 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Whether an archive is up to date enough to become the primary archive (rule R6). */
+/** Whether an archive is sufficiently up to date to become the primary archive (rule R6). */
 class ChangePrimaryPlanTest {
   private static final Instant NOON = Instant.parse("2026-12-21T12:00:00Z");
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          1,
-          "log0",
-          VolumeKind.LOGGED,
-          1 << 20,
-          "/dev/x",
-          "s0",
-          List.of("a0", "a1"),
-          "a0",
-          Optional.of(new LogPlan("/own/log", 1 << 30, 1 << 26)),
-          Optional.of(Shipping.by(List.of("p0"))));
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("log0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(1 << 20)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0", "a1"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/own/log", 1 << 30, 1 << 26)))
+          .shipping(Optional.of(Shipping.by(List.of("p0"))))
+          .build();
 
   private static ChangePrimaryPlan choose(int secondsBehind, boolean acceptGap)
       throws RefusedException {
     Cut cut = new Cut(1, 9, 9, NOON, Optional.empty(), false, Optional.empty(), Optional.empty());
     var log =
-        new Reply.LogFacts(
+        Brief.logFacts(
             "",
             0,
             1,
@@ -81,7 +82,7 @@ class ChangePrimaryPlanTest {
         Optional.ofNullable(log),
         Optional.empty(),
         Optional.of(
-            new Reply.ArchiveFacts(newest, Optional.empty(), Optional.empty(), Optional.empty())));
+            Brief.archiveFacts(newest, Optional.empty(), Optional.empty(), Optional.empty())));
   }
 
   @Test
@@ -92,7 +93,7 @@ class ChangePrimaryPlanTest {
   }
 
   @Test
-  void oneThatLacksMoreIsRefusedUnlessSomebodyAcceptsTheGap() throws Exception {
+  void anArchiveFurtherBehindIsRefusedUnlessTheGapIsAccepted() throws Exception {
     RefusedException refused =
         catchThrowableOfType(RefusedException.class, () -> choose(300, false));
     assertThat(refused.refusal().found()).contains("5m");

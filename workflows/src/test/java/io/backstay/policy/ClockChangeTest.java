@@ -38,7 +38,7 @@ class ClockChangeTest {
   }
 
   @Test
-  void otherTimesAndZonesAreNotConcerned() {
+  void otherTimesAndZonesAreUnaffected() {
     assertThat(within2027("03:00", "Europe/Berlin")).isEmpty();
     assertThat(within2027("01:59", "Europe/Berlin")).isEmpty();
     assertThat(within2027("02:30", "UTC")).isEmpty();

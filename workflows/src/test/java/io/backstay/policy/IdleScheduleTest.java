@@ -13,7 +13,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** By rule S4. The group has the plain volumes vm1 and vm2 and the logged log0, all at a0. */
+/** Rule S4. The group has the plain volumes vm1 and vm2 and the logged volume log0, all at a0. */
 class IdleScheduleTest {
   private final MemoryServers servers = new MemoryServers(new QuickTime());
 
@@ -41,7 +41,7 @@ class IdleScheduleTest {
   }
 
   @Test
-  void aScheduleThatWorksForAllItsVolumesHasNoReason() {
+  void aScheduleThatWorksForAllItsVolumesIsNotIdle() {
     assertThat(idle("HashBackup", "*", Map.of())).isEmpty();
     assertThat(idle("Replicate", "*", Map.of("to", "a1"))).isEmpty();
     assertThat(idle("Snapshot", "log0", Map.of())).isEmpty();
@@ -49,7 +49,7 @@ class IdleScheduleTest {
   }
 
   @Test
-  void eachReasonNamesTheVolumesThatItIsAbout() {
+  void eachReasonNamesTheAffectedVolumes() {
     assertThat(idle("HashBackup", "srv-*", Map.of()))
         .singleElement()
         .returns(Reason.NO_VOLUME_MATCHES, IdleSchedule::reason);

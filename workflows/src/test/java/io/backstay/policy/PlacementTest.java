@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
-import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -13,7 +12,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
-import io.backstay.wire.CatalogView;
+import io.backstay.twin.Brief;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** No single accident destroys all copies of a volume, or there is a warning (rule R7). */
+/** There is a warning if a single accident could destroy all copies of a volume (rule R7). */
 class PlacementTest {
   private static final ServerRecord STORAGE = server("s0", Role.STORAGE, "n0", "tokyo", "r1");
 
@@ -50,13 +49,21 @@ class PlacementTest {
   }
 
   private static ProtectionRecord record(String volume, String... archives) {
-    return new ProtectionRecord(
-        1, volume, VolumeKind.PLAIN, 4096, "/x", "s0", List.of(archives), archives[0]);
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume(volume)
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(4096)
+        .device("/x")
+        .storage("s0")
+        .archives(List.of(archives))
+        .primary(archives[0])
+        .build();
   }
 
   private static Placement group(String archives, ProtectionRecord... volumes) {
     return Placement.of(
-        new CatalogView(
+        Brief.catalogView(
             new CatalogMark(new History("0000000a", List.of()), 1),
             "g",
             Instant.EPOCH,
@@ -69,9 +76,9 @@ class PlacementTest {
 
   private static List<String> chosen(Placement group, int copies, String spread, String... named)
       throws RefusedException {
-    List<ServerRecord> its =
+    List<ServerRecord> servers =
         Stream.of(named).map(name -> archives(name + " n0 - r1").getFirst()).toList();
-    return group.choose("vol0", STORAGE, its, copies, Optional.ofNullable(spread)).stream()
+    return group.choose("vol0", STORAGE, servers, copies, Optional.ofNullable(spread)).stream()
         .map(ServerRecord::name)
         .toList();
   }
@@ -101,14 +108,14 @@ class PlacementTest {
   }
 
   @Test
-  void theArchivesWithTheFewestVolumesAreTaken() throws Exception {
+  void theArchivesWithTheFewestVolumesAreChosen() throws Exception {
     String archives = "a0 n0 - -, a1 n0 - -, a2 n0 - -";
     Placement group = group(archives, record("vol1", "a0"), record("vol2", "a0", "a1"));
     assertThat(chosen(group, 2, null)).containsExactly("a2", "a1");
   }
 
   @Test
-  void anArchiveThatDoesNotAnswerIsTakenLast() throws Exception {
+  void anUnreachableArchiveIsChosenLast() throws Exception {
     Placement group = group("a0 n0 - -, a1 n1 - -, a2 n0 - -").without(Set.of("a1"));
     assertThat(chosen(group, 2, null)).containsExactly("a0", "a2");
     assertThat(chosen(group, 3, null)).contains("a1");
@@ -123,12 +130,13 @@ class PlacementTest {
   }
 
   @Test
-  void namedArchivesAreAmongThem() throws Exception {
+  void namedArchivesAreAlwaysChosen() throws Exception {
     Placement group = group("a0 n0 - r1, a1 n0 - r1, a2 n0 - r2");
     assertThat(chosen(group, 2, "rack", "a1")).containsExactly("a1", "a2");
     assertThat(refused(group, 2, "rack", "a0", "a1"))
         .extracting(Refusal::message, Refusal::found)
-        .containsExactly("2 copies need archives in 2 racks", "all in rack r1: a0, a1");
+        .containsExactly(
+            "2 copies require archives in 2 different racks", "all in rack r1: a0, a1");
   }
 
   @ParameterizedTest
@@ -140,11 +148,11 @@ class PlacementTest {
         "rack | a0 n0 - -, a1 n1 - -               | without the label 'rack': a0, a1",
         "node | a0 n0 - r1, a1 n0 - r2             | all on node n0: a0, a1",
       })
-  void whatIsMissingIsNamed(String spread, String archives, String found) {
+  void aRefusalNamesWhatIsMissing(String spread, String archives, String found) {
     Refusal refusal = refused(group(archives), 2, spread);
     assertThat(refusal.message())
-        .startsWith("2 copies need archives ")
-        .endsWith(" 2 %ss".formatted(spread));
+        .startsWith("2 copies require archives ")
+        .endsWith(" 2 different %ss".formatted(spread));
     assertThat(refusal.found()).isEqualTo(found);
     assertThat(refusal.next()).isNotEmpty();
   }
@@ -168,7 +176,7 @@ class PlacementTest {
         "one rack             | a0 n0 - r1, a1 n1 - r1, a2 n2 - r2 | all its copies are in rack r1: a0, a1. Add one in rack r2",
         "one host             | a0 n0 - -, a1 n0 - -, a2 n2 - - | all its copies are on node n0: a0, a1. Add one on node n2",
       })
-  void copiesThatOneAccidentDestroysAreAFindingIfACommandHelps(
+  void copiesThatOneFailureCouldDestroyAreAFindingIfACommandHelps(
       String what, String archives, String expected) {
     assertThat(group(archives).together(record("vol0", "a0", "a1")).map(Placement.Together::words))
         .as(what)
@@ -176,25 +184,26 @@ class PlacementTest {
   }
 
   @Test
-  void aSingleCopyAndCopiesInSeveralRacksAreNoFinding() {
+  void aSingleCopyAndCopiesInSeveralRacksAreNotAFinding() {
     Placement group = group("a0 n0 - r1, a1 n1 - r1, a2 n2 - r2");
     assertThat(group.together(record("vol0", "a0"))).isEmpty();
     assertThat(group.together(record("vol0", "a0", "a1", "a2"))).isEmpty();
   }
 
   @Test
-  void theLogOfALoggedVolumeIsToLeadToTheBetterArchive() {
+  void theBetterArchiveShouldAlsoGetTheLogOfALoggedVolume() {
     ProtectionRecord logged =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            4096,
-            "/x",
-            "s0",
-            List.of("a0", "a1"),
-            "a0",
-            Optional.of(new LogPlan("/l", 1 << 30, 1 << 26)));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(4096)
+            .device("/x")
+            .storage("s0")
+            .archives(List.of("a0", "a1"))
+            .primary("a0")
+            .log(Optional.of(Brief.logPlan("/l", 1 << 30, 1 << 26)))
+            .build();
     assertThat(group("a0 n0 - r1, a1 n1 - r1, a2 n2 - r2").together(logged).orElseThrow())
         .extracting(Placement.Together::better, Placement.Together::continuous)
         .containsExactly("a2", true);

@@ -17,6 +17,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.seam.DeviceFacts;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -43,12 +44,20 @@ class PlansTest {
   }
 
   private static ProtectionRecord record(long bytes, String storage, String... archives) {
-    return new ProtectionRecord(
-        1, "vol0", VolumeKind.PLAIN, bytes, "/dev/x", storage, List.of(archives), archives[0]);
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(VolumeKind.PLAIN)
+        .sizeBytes(bytes)
+        .device("/dev/x")
+        .storage(storage)
+        .archives(List.of(archives))
+        .primary(archives[0])
+        .build();
   }
 
   private static CatalogView group(ServerRecord... servers) {
-    return new CatalogView(
+    return Brief.catalogView(
         new CatalogMark(new History("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -88,7 +97,7 @@ class PlansTest {
   }
 
   @Test
-  void theArchiveWritesOnItsOwnNodeAndElsewhereThatNodesStorageDoes() throws Exception {
+  void theArchiveWritesOnItsOwnHostAndAStorageWritesOnOthers() throws Exception {
     CatalogView view = group(S0, S1, A0, A1);
     assertThat(restore(view, "n0").receiver()).isEmpty();
     assertThat(restore(view, "n1").receiver()).contains(new Work.Receiver("s1", "s1:1"));
@@ -142,13 +151,13 @@ class PlansTest {
 
   /** Rule L9. */
   @Test
-  void archivesTakeANewSizeBeforeTheStorageDoes() throws Exception {
+  void archivesApplyANewSizeBeforeTheStorageDoes() throws Exception {
     var at = Map.of("s0", at(4096, 1, "READY"), "a0", at(4096, 1, "X"), "a1", at(4096, 1, "X"));
     ResizePlan plan = resize(RECORD, 8192, 8192, at);
     assertThat(plan.servers()).containsExactly("a0", "a1", "s0");
     assertThat(plan.record()).isEqualTo(RECORD.withSize(8192));
     assertThat(plan.record().version()).isEqualTo(2);
-    assertThat(plan.words()).isEqualTo("resize vol0 from 4.0 KiB to 8.0 KiB at a0, a1, s0");
+    assertThat(plan.words()).isEqualTo("resize vol0 from 4.0 KiB to 8.0 KiB on a0, a1, s0");
     assertRefused(RefusalCode.TOO_SMALL, () -> resize(RECORD, 8192, 4096, at));
     assertRefused(RefusalCode.WOULD_SHRINK, () -> resize(RECORD, 512, 4096, at));
     ResizePlan none = resize(RECORD, 4096, 4096, at);
@@ -156,9 +165,9 @@ class PlansTest {
     assertThat(none.words()).isEqualTo("vol0 has 4.0 KiB already");
   }
 
-  /** Rule L9: a new resize completes, changes or reverts what an interrupted one left. */
+  /** Rule L9: a new resize completes, changes or rolls back an interrupted one. */
   @Test
-  void onlyTheSizeAtTheStorageCountsForWhatIsLarger() throws Exception {
+  void onlyTheSizeAtTheStorageDeterminesWhetherAVolumeGrows() throws Exception {
     ProtectionRecord ahead = RECORD.withSize(16384);
     var half = Map.of("s0", at(4096, 1, "READY"), "a0", at(16384, 2, "X"), "a1", at(4096, 1, "X"));
     ResizePlan rest = resize(ahead, 16384, 16384, half);
@@ -171,21 +180,22 @@ class PlansTest {
   }
 
   @Test
-  void aVolumeGrowsOnlyWhereItIsServedAndKnownEverywhere() {
+  void aVolumeGrowsOnlyIfItIsServedAndKnownEverywhere() {
     assertRefused(
         RefusalCode.WRONG_STATE,
         () -> resize(RECORD, 8192, 8192, Map.of("s0", at(4096, 1, "READY"))));
     ProtectionRecord logged =
-        new ProtectionRecord(
-            1,
-            "vol0",
-            VolumeKind.LOGGED,
-            4096,
-            "/dev/x",
-            "s0",
-            List.of("a0"),
-            "a0",
-            Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26, OnLogFull.BLOCK)));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(4096)
+            .device("/dev/x")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26, OnLogFull.BLOCK)))
+            .build();
     var stopped = Map.of("s0", at(4096, 1, "STOPPED"), "a0", at(4096, 1, "X"));
     assertRefused(RefusalCode.WRONG_STATE, () -> resize(logged, 8192, 8192, stopped));
     var opening = Map.of("s0", at(4096, 1, "SYNC_READY"), "a0", at(4096, 1, "X"));
@@ -197,7 +207,7 @@ class PlansTest {
   }
 
   @Test
-  void bytesAreWordsOfTheRightSize() {
+  void byteCountsAreFormattedInSuitableUnits() {
     assertThat(Stream.of(0L, 1023L, 1024L, 1536L, 5L << 30, 3L << 50).map(Plan::bytes))
         .containsExactly("0 bytes", "1023 bytes", "1.0 KiB", "1.5 KiB", "5.0 GiB", "3072.0 TiB");
   }

@@ -60,12 +60,12 @@ class PointChoiceTest {
   }
 
   @Test
-  void theNewestIsTheNewestCleanOne() throws Exception {
+  void theNewestPointMeansTheNewestCleanOne() throws Exception {
     assertThat(gid(new Wanted.Newest())).isEqualTo(6);
   }
 
   @Test
-  void aGidIsTakenExactlyOrItsNeighboursAreNamed() throws Exception {
+  void aGidMatchesExactlyOrItsNeighboursAreNamed() throws Exception {
     assertThat(gid(new Wanted.Gid(3))).isEqualTo(3);
     assertThat(refusal(POINTS, new Wanted.Gid(4)).found())
         .isEqualTo("before: gid 3 at 2026-11-21T08:00:00Z; after: gid 5 at 2026-11-21T09:00:00Z");
@@ -80,7 +80,7 @@ class PointChoiceTest {
   }
 
   @Test
-  void aTimeMeansTheNewestPointBeforeItUpToTheGap() throws Exception {
+  void aTimeSelectsTheNewestEarlierPointWithinTheGap() throws Exception {
     assertThat(gid(at(0, Duration.ZERO))).isEqualTo(3);
     assertThat(gid(at(3600, MAX_GAP))).isEqualTo(6);
     assertThat(gid(at(3610, MAX_GAP))).isEqualTo(6);
@@ -112,12 +112,11 @@ class PointChoiceTest {
    * allowed.
    */
   @Test
-  void aPointStandsForAsLongAsNothingWasWrittenAfterIt() throws Exception {
+  void aPointIsValidUntilTheNextWrite() throws Exception {
     ChosenPoint quiet = PointChoice.choose("vol0", CUTS, at(100, MAX_GAP));
     assertThat(quiet.words())
         .isEqualTo(
-            "gid 1 at 2026-11-21T08:00:00Z, 1m40s before 2026-11-21T08:01:40Z, nothing was written"
-                + " between");
+            "gid 1 at 2026-11-21T08:00:00Z, 1m40s before 2026-11-21T08:01:40Z, with no writes in between");
     assertThat(quiet.gap().orElseThrow().evidence())
         .isEqualTo(ChosenPoint.Evidence.NOTHING_WRITTEN);
     assertThat(refusal(CUTS, at(101, MAX_GAP)).found())
@@ -141,12 +140,13 @@ class PointChoiceTest {
         Point.Proof.FROZEN,
         false,
         Optional.of(T0.plusSeconds(seconds + 2)),
-        Optional.of(new Point.Doubt(T0.plusSeconds(earliest), T0.plusSeconds(latest))));
+        Optional.of(new Point.Doubt(T0.plusSeconds(earliest), T0.plusSeconds(latest))),
+        Optional.empty());
   }
 
   /** Rule M4: the clock was one hour fast from second 200 to 400. */
   @Test
-  void aTimeThatTheClockDoesNotSayForSureIsAQuestion() throws Exception {
+  void anAmbiguousTimeIsRefusedWithTheCandidates() throws Exception {
     List<Point> points =
         List.of(
             cut(0, -50, -40),
@@ -158,13 +158,13 @@ class PointChoiceTest {
     Refusal refused = refusal(points, at(310, MAX_GAP));
     assertThat(refused.message())
         .isEqualTo(
-            "vol0 may have been different at 2026-11-21T08:05:10Z: the clock of its storage was set around then");
+            "the state of vol0 at 2026-11-21T08:05:10Z is uncertain: the storage server's clock was changed around that time");
     assertThat(refused.found())
         .isEqualTo(
             "gid 1 at 2026-11-21T08:00:00Z or gid 2 at 2026-11-21T09:03:20Z or gid 3 at 2026-11-21T09:05:00Z");
     assertThat(refused.next())
         .isEqualTo(
-            "check with 'backstay export vol0 --gid 1' or 'backstay export vol0 --gid 2' or 'backstay export vol0 --gid 3' which point you want, and give --gid instead of --at");
+            "use 'backstay export vol0 --gid 1' or 'backstay export vol0 --gid 2' or 'backstay export vol0 --gid 3' to check which point you want, then specify --gid instead of --at");
     assertThat(PointChoice.choose("vol0", points, at(50, MAX_GAP)).point().gid()).isEqualTo(1);
     ChosenPoint later = PointChoice.choose("vol0", points, at(3855, MAX_GAP));
     assertThat(later.point().gid()).isEqualTo(5);
@@ -175,28 +175,29 @@ class PointChoiceTest {
     for (int i = 2; i < 9; i++) many.add(doubtful(i, 3800 + i, 200 + i, 3800 + i));
     assertThat(refusal(many, at(310, MAX_GAP)).found())
         .isEqualTo(
-            "gid 1 at 2026-11-21T08:00:00Z or gid 8 at 2026-11-21T09:03:28Z, or one of 6 between");
+            "gid 1 at 2026-11-21T08:00:00Z or gid 8 at 2026-11-21T09:03:28Z, or one of the 6 points in between");
   }
 
   /** Rule M4: the gap that is allowed without evidence. */
   @Test
-  void withoutAWordTheGapIsTwiceTheIntervalOfTheVolumesCuts() {
+  void theDefaultGapIsTwiceTheCutInterval() {
     assertThat(PointChoice.maxGap(record(Optional.empty()))).isEqualTo(Duration.ofSeconds(10));
     LogPlan log = new LogPlan("/l", 1 << 30, 1 << 26, OnLogFull.OVERFLOW, 60);
     assertThat(PointChoice.maxGap(record(Optional.of(log)))).isEqualTo(Duration.ofMinutes(2));
   }
 
   private static ProtectionRecord record(Optional<LogPlan> log) {
-    return new ProtectionRecord(
-        1,
-        "vol0",
-        log.isPresent() ? VolumeKind.LOGGED : VolumeKind.PLAIN,
-        4096,
-        "/dev/x",
-        "s0",
-        List.of("a0"),
-        "a0",
-        log);
+    return ProtectionRecord.builder()
+        .version(1)
+        .volume("vol0")
+        .kind(log.isPresent() ? VolumeKind.LOGGED : VolumeKind.PLAIN)
+        .sizeBytes(4096)
+        .device("/dev/x")
+        .storage("s0")
+        .archives(List.of("a0"))
+        .primary("a0")
+        .log(log)
+        .build();
   }
 
   @Test
@@ -208,27 +209,25 @@ class PointChoiceTest {
   }
 
   @Test
-  void aTimeAfterTheNewestPointIsHadWithoutATime() {
-    assertThat(refusal(POINTS, at(7200, MAX_GAP)).next())
-        .startsWith("leave out --at")
-        .contains("6");
-    assertThat(refusal(POINTS, at(1800, MAX_GAP)).next()).doesNotContain("leave out");
+  void aTimeAfterTheNewestPointSuggestsOmittingTheTime() {
+    assertThat(refusal(POINTS, at(7200, MAX_GAP)).next()).startsWith("omit --at").contains("6");
+    assertThat(refusal(POINTS, at(1800, MAX_GAP)).next()).doesNotContain("omit");
   }
 
   @Test
-  void aVolumeWithoutAPointSaysWhatMakesOne() {
+  void aVolumeWithoutAPointSaysHowToCreateOne() {
     assertThat(refusal(List.of(), new Wanted.Newest()).next())
-        .isEqualTo("backstay backup full vol0 makes the first one");
+        .isEqualTo("backstay backup full vol0 creates the first one");
     refusal(List.of(point(7, 0, null, false)), new Wanted.Newest());
   }
 
   @Test
-  void aLabelThatIsNotThereIsRefusedWithThoseThatAre() {
+  void anUnknownLabelIsRefusedWithTheExistingLabels() {
     List<Point> labelled =
         List.of(point(1, 0, "old", true), point(2, 10, null, true), point(3, 20, "new", true));
     Refusal refused = refusal(labelled, new Wanted.Label("newer"));
     assertThat(refused.found()).isEqualTo("'new' is gid 3, 'old' is gid 1");
     assertThat(refusal(List.of(point(2, 10, null, true)), new Wanted.Label("x")).found())
-        .isEqualTo("no point with a label");
+        .isEqualTo("no labelled points");
   }
 }

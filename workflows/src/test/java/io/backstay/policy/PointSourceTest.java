@@ -20,23 +20,23 @@ class PointSourceTest {
     return PointSource.newest("a0", isNamed, points);
   }
 
-  /** Before, the restore silently used the older point. */
+  /** Regression test: the restore silently used the older point. */
   @Test
-  void anotherArchiveIsTakenIfThePrimaryOneLostItsNewestDiff() {
+  void anotherArchiveIsChosenIfThePrimaryLostItsNewestDiff() {
     assertThat(source(false, Map.of("a0", upTo(7), "a1", upTo(9))).archive()).isEqualTo("a1");
     assertThat(source(false, Map.of("a0", List.of(), "a1", upTo(9))).archive()).isEqualTo("a1");
   }
 
   @Test
-  void thePrimaryOneIsTakenIfNoOtherHasMore() {
+  void thePrimaryIsChosenIfNoOtherArchiveHasMore() {
     for (long gid : List.of(5L, 7L))
       assertThat(source(false, Map.of("a0", upTo(7), "a1", upTo(gid))))
           .isEqualTo(new PointSource("a0", Optional.empty(), Optional.empty()));
   }
 
-  /** Before, the restore waited for this archive, although another one had the point. */
+  /** Regression test: the restore waited for this archive, although another one had the point. */
   @Test
-  void anotherArchiveIsTakenWithAWordIfThePrimaryOneDoesNotAnswer() {
+  void anotherArchiveIsChosenWithAWarningIfThePrimaryIsUnreachable() {
     PointSource source = source(false, Map.of("a1", upTo(9)));
     assertThat(source).isEqualTo(new PointSource("a1", Optional.empty(), Optional.of("a0")));
     assertThat(source.awaited()).as("for data that replace others").isEqualTo("a0");
@@ -45,7 +45,7 @@ class PointSourceTest {
   }
 
   @Test
-  void whoNamesAnArchiveIsToldOfANewerPoint() {
+  void aNewerPointElsewhereIsReportedIfAnArchiveIsNamed() {
     PointSource source = source(true, Map.of("a0", upTo(7), "a1", upTo(9), "a2", upTo(8)));
     assertThat(source)
         .isEqualTo(

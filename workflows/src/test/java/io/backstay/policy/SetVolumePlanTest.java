@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
-import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -16,6 +15,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.DeviceFacts.Kind;
 import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -28,24 +28,25 @@ import org.junit.jupiter.api.Test;
 /** The next record of a volume; a pure function (rules F1, M3). */
 class SetVolumePlanTest {
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          1,
-          "vol0",
-          VolumeKind.LOGGED,
-          4096,
-          "/dev/x",
-          "s0",
-          List.of("a0"),
-          "a0",
-          Optional.of(new LogPlan("/log", 1 << 30, 1 << 26)),
-          Optional.of(Shipping.by(List.of("p0", "p1"))));
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(4096)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/log", 1 << 30, 1 << 26)))
+          .shipping(Optional.of(Shipping.by(List.of("p0", "p1"))))
+          .build();
 
   private static CatalogView group() {
     List<ServerRecord> proxies =
         List.of("p0", "p1", "p2").stream()
             .map(name -> new ServerRecord(name, Role.PROXY, "n0", name + ":1", ""))
             .toList();
-    return new CatalogView(
+    return Brief.catalogView(
         new CatalogMark(new History("0000000a", List.of()), 1),
         "g",
         Instant.EPOCH,
@@ -91,7 +92,7 @@ class SetVolumePlanTest {
 
   /** Rule X2: no other server has its data. */
   @Test
-  void aProxyThatIsLeftOutIsKeptAsOneThatMayHaveDiffs() throws Exception {
+  void aRemovedProxyStaysListedBecauseItMayHaveDiffs() throws Exception {
     SetVolumePlan without = by(RECORD, "p1");
     assertThat(shipping(without).proxies()).containsExactly("p1");
     assertThat(shipping(without).formerProxies()).containsExactly("p0");
@@ -109,13 +110,13 @@ class SetVolumePlanTest {
   }
 
   @Test
-  void anotherOrderIsAChangeAndTheSameIsNone() throws Exception {
+  void aDifferentOrderIsAChangeButTheSameOrderIsNot() throws Exception {
     assertThat(by(RECORD, "p1", "p0").record().version()).isEqualTo(2);
     assertThat(shipping(by(RECORD, "p1", "p0")).formerProxies()).isEmpty();
     SetVolumePlan same = by(RECORD, "p0", "p1");
     assertThat(same.known()).isTrue();
-    assertThat(same.words()).isEqualTo("vol0 has these settings already");
-    // An earlier run wrote the record and was interrupted then.
+    assertThat(same.words()).isEqualTo("vol0 already has these settings");
+    // An earlier run wrote the record and was then interrupted.
     SetVolumePlan rest = by(by(RECORD, "p1").record(), "p1");
     assertThat(rest.known()).isFalse();
     assertThat(rest.changes()).isEmpty();
@@ -136,7 +137,7 @@ class SetVolumePlanTest {
     assertThatThrownBy(() ->
             SetVolumePlan.choose(Plan.Head.now(true), group(), RECORD, nothing, Optional.empty()))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("adding the volume was not completed");
+        .hasMessageContaining("the volume was not fully added");
   }
 
   private static final SourceIdentity DISK = new SourceIdentity("serial 1", "fs 1");
@@ -146,7 +147,16 @@ class SetVolumePlanTest {
     ProtectionRecord record =
         kind == VolumeKind.LOGGED
             ? RECORD.withSource("/dev/x", DISK)
-            : new ProtectionRecord(1, "vol0", kind, 4096, "/dev/x", "s0", List.of("a0"), "a0")
+            : ProtectionRecord.builder()
+                .version(1)
+                .volume("vol0")
+                .kind(kind)
+                .sizeBytes(4096)
+                .device("/dev/x")
+                .storage("s0")
+                .archives(List.of("a0"))
+                .primary("a0")
+                .build()
                 .withSource("/dev/x", DISK);
     DeviceFacts facts =
         sizeBytes == 0
@@ -170,7 +180,7 @@ class SetVolumePlanTest {
 
   /** Rule K10. */
   @Test
-  void aVolumeGetsAnotherPathAndOnlyAPlainOneAnotherDevice() throws Exception {
+  void anyVolumeCanChangeItsPathButOnlyAPlainOneItsDevice() throws Exception {
     SourceIdentity other = new SourceIdentity("serial 2", "fs 2");
     SetVolumePlan moved = at(VolumeKind.LOGGED, DISK, 4096);
     assertThat(moved.record().device()).isEqualTo("/dev/y");

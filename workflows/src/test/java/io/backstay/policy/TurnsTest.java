@@ -75,7 +75,7 @@ class TurnsTest {
   }
 
   @Test
-  void anOutdatedListOfOpenRunsHoldsNothingUp() {
+  void anOutdatedListOfOpenRunsBlocksNothing() {
     addAt("s0", "a", "b");
     Turns turns = queued(1);
     turns.ended(turns.start().getFirst());
@@ -99,7 +99,7 @@ class TurnsTest {
   }
 
   @Test
-  void aDeadArchiveCollectsFewWaitingRunsAndHoldsUpNoOtherVolume() {
+  void aDeadArchiveCollectsFewWaitingRunsAndBlocksNoOtherVolume() {
     for (int i = 0; i < 200; i++) add("dead" + i, null, "s0", "a1");
     addAt("s0", "fine");
     Turns turns = queued(4);
@@ -123,7 +123,7 @@ class TurnsTest {
   }
 
   @Test
-  void thePlanOfAFullGroupFitsIntoAPayloadOfTemporal() throws Exception {
+  void thePlanOfAFullGroupFitsIntoATemporalPayload() throws Exception {
     for (int i = 0; i < CatalogView.VOLUMES_MAX; i++) {
       String name = "%063d".formatted(i);
       List<String> servers = List.of("storage-in-rack-17", "archive-in-rack-18");

@@ -7,7 +7,6 @@ import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.Step;
 import io.backstay.diagnosis.VolumeDiagnosis;
 import io.backstay.model.Cut;
-import io.backstay.model.LogPlan;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Shipping;
@@ -15,6 +14,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.recovery.Copy.Kind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.time.Instant;
@@ -26,24 +26,25 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
- * From the servers' answers to the condition of each copy and the command that helps (rules P2, P5,
- * P6 and P7).
+ * Derives each copy's condition, and the command that fixes it, from the servers' answers (rules
+ * P2, P5, P6 and P7).
  */
 class ExaminationTest {
   private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
   private static final ProtectionRecord RECORD =
-      new ProtectionRecord(
-          1,
-          "vol0",
-          VolumeKind.LOGGED,
-          4096,
-          "/dev/x",
-          "s0",
-          List.of("a0", "a1"),
-          "a0",
-          Optional.of(new LogPlan("/own/log", 1 << 30, 1 << 26)),
-          Optional.of(Shipping.by(List.of("p0"))),
-          new SourceIdentity("disk 7", ""));
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(4096)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0", "a1"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/own/log", 1 << 30, 1 << 26)))
+          .shipping(Optional.of(Shipping.by(List.of("p0"))))
+          .source(new SourceIdentity("disk 7", ""))
+          .build();
 
   private final Map<String, Reply.Volumes> heard = new TreeMap<>();
   private Optional<Reply.DeviceFound> source = Optional.empty();
@@ -82,8 +83,7 @@ class ExaminationTest {
                     log,
                     Optional.empty(),
                     Optional.of(
-                        new Reply.ArchiveFacts(
-                            newest, chain, Optional.empty(), Optional.empty()))))));
+                        Brief.archiveFacts(newest, chain, Optional.empty(), Optional.empty()))))));
   }
 
   private static Reply.LogFacts log(boolean protectedNow, Optional<Instant> givenUp) {
@@ -92,8 +92,8 @@ class ExaminationTest {
 
   private static Reply.LogFacts log(
       boolean protectedNow, Optional<Instant> givenUp, Optional<Reply.ShippingFacts> shipping) {
-    Cut cut = new Cut(1, 8, 7, ago(6), Optional.empty(), false, Optional.empty());
-    return new Reply.LogFacts(
+    Cut cut = Brief.cut(1, 8, 7, ago(6), Optional.empty(), false, Optional.empty());
+    return Brief.logFacts(
         "nbd://",
         10,
         1000,
@@ -109,7 +109,7 @@ class ExaminationTest {
         shipping);
   }
 
-  private static Reply.LogFacts putBack() {
+  private static Reply.LogFacts rolledBack() {
     return new Reply.LogFacts(
         "nbd://",
         10,
@@ -132,7 +132,7 @@ class ExaminationTest {
 
   /** A proxy took the log up to gid 8, and the storage deleted it. */
   private static Reply.ShippingFacts sent(long secondsAgo) {
-    Cut cut = new Cut(1, 9, 8, ago(secondsAgo), Optional.empty(), false, Optional.empty());
+    Cut cut = Brief.cut(1, 9, 8, ago(secondsAgo), Optional.empty(), false, Optional.empty());
     return new Reply.ShippingFacts(
         Optional.of("p0"),
         0,
@@ -214,12 +214,12 @@ class ExaminationTest {
   }
 
   @Test
-  void aVolumeThatGetsOnHasNoFinding() {
+  void aHealthyVolumeHasNoFinding() {
     assertThat(found()).isEmpty();
   }
 
   @Test
-  void theLogOfAVolumeThatIsStillOpeningIsNotCalledFine() {
+  void theLogOfAVolumeThatIsStillOpeningIsNotReportedAsHealthy() {
     Optional<ReportedProblem.Kind> opening = Optional.of(ReportedProblem.Kind.OPENING);
     say("s0", Optional.empty(), opening, Optional.empty(), Optional.empty());
     assertThat(found()).containsOnlyKeys("LOG s0 AWAY");
@@ -228,18 +228,18 @@ class ExaminationTest {
         .containsExactly(Problem.Kind.STORAGE_NOT_SERVING);
   }
 
-  /** The archive learns only with the next change that nothing was written since. */
+  /** Only the next change tells the archive that nothing was written in the meantime. */
   @Test
-  void anArchiveThatWasFilledJustNowIsNotBehindWithoutNewWrites() {
+  void aFreshlyFilledArchiveIsNotBehindWithoutNewWrites() {
     archive("a1", 500, Optional.empty());
     assertThat(found()).isEmpty();
     archive("a0", 3, Optional.empty(), 8);
     assertThat(found()).containsOnlyKeys("ARCHIVE a1 OLD");
   }
 
-  /** By rule P5, even if no later write shows the gap. */
+  /** Rule P5, even if no later write shows the gap. */
   @Test
-  void theLastChangesThatOnlyALostProxyHadAreMissed() {
+  void recentChangesThatOnlyALostProxyHadAreDetectedAsMissing() {
     archive("a1", 4, Optional.empty(), 8);
     storage(log(true, Optional.empty(), Optional.of(sent(5))), Optional.empty());
     assertThat(found()).isEmpty();
@@ -254,10 +254,10 @@ class ExaminationTest {
 
   /** The storage discards log as soon as a proxy has it. */
   @Test
-  void whatOnlyALostProxyHadIsNamedBeforeItIsReplaced() {
+  void dataThatOnlyALostProxyHadIsReportedBeforeTheProxyIsReplaced() {
     storage(log(true, Optional.empty(), Optional.of(sent(5))), Optional.empty());
     heard.remove("p0");
-    assertThat(lostWithTheProxy()).startsWith("moments that no archive has yet");
+    assertThat(lostWithTheProxy()).startsWith("points in time that have not reached any archive");
     archive("a1", 4, Optional.empty(), 8);
     assertThat(lostWithTheProxy()).isEmpty();
   }
@@ -266,9 +266,9 @@ class ExaminationTest {
     return diagnosis().ifGone(Set.of("p0"), "p0").orElseThrow().remedy().loses();
   }
 
-  /** By rule P2: nobody knows which data it has, so none are given up. */
+  /** Rule P2: it is unknown which data the server has, so none is given up. */
   @Test
-  void whoDoesNotAnswerIsAwayAndNotLost() {
+  void anUnreachableServerDoesNotCountAsLost() {
     heard.remove("a0");
     assertThat(found()).isEqualTo(Map.of("ARCHIVE a0 AWAY", "backstay up --replace a0"));
     assertThat(Examination.of(evidence()).reasons().get(new Copy(Kind.ARCHIVE, "a0")))
@@ -282,9 +282,9 @@ class ExaminationTest {
         .isEqualTo(Map.of("ARCHIVE a0 LOST", "backstay replicate vol0 --to a0 --archive a1"));
   }
 
-  /** By rule P7. */
+  /** Rule P7. */
   @Test
-  void whereBothArchivesHaveNothingOneThatIsAwayIsWaitedFor() {
+  void anUnreachableArchiveIsAwaitedIfNeitherArchiveHasData() {
     nothingAt("a0");
     heard.remove("a1");
     assertThat(found()).containsEntry("ARCHIVE a0 LOST", "backstay up --replace a1");
@@ -295,7 +295,7 @@ class ExaminationTest {
   }
 
   @Test
-  void aGapThatNobodyFillsNeedsAHashBackup() {
+  void aGapThatNothingFillsNeedsAHashBackup() {
     for (String archive : List.of("a0", "a1"))
       archive(archive, 500, Optional.of("no diff from gid 7 to gid 8"));
     assertThat(found())
@@ -307,9 +307,9 @@ class ExaminationTest {
                 "backstay backup hash vol0 --archive a1"));
   }
 
-  /** By rule P4 and rule P7: the proxy may have exactly these data. */
+  /** Rule P4 and rule P7: the proxy may have exactly the missing data. */
   @Test
-  void aGapWaitsForAProxyThatIsAway() {
+  void aGapWaitsForAnUnreachableProxy() {
     for (String archive : List.of("a0", "a1"))
       archive(archive, 500, Optional.of("no diff from gid 7 to gid 8"));
     heard.remove("p0");
@@ -322,10 +322,10 @@ class ExaminationTest {
     assertThat(found()).isEqualTo(Map.of("LOG s0 DAMAGED", "backstay backup hash vol0"));
   }
 
-  /** Rule P3: no backup reads it, and a person decides which data remain. */
+  /** Rule P3: no backup reads the storage, and a person decides which data to keep. */
   @Test
-  void aStorageThatWasPutBackToAnOlderCopyIsOld() {
-    storage(putBack(), Optional.of(ReportedProblem.Kind.PUT_BACK));
+  void aRolledBackStorageCountsAsOld() {
+    storage(rolledBack(), Optional.of(ReportedProblem.Kind.PUT_BACK));
     archive("a1", 500, Optional.of("no diff from gid 7 to gid 8"));
     nothingAt("a0");
     assertThat(found())
@@ -370,7 +370,7 @@ class ExaminationTest {
                 "backstay volume add vol0 --kind logged --device /dev/x --on s0 --archive a0,a1"));
   }
 
-  /** By rule P5. Otherwise zeroes would become the newest point. */
+  /** Rule P5. Otherwise zeroes would become the newest point. */
   @Test
   void aBlankDiskAtTheOldPathIsNeverBackedUp() {
     storage(log(false, Optional.of(ago(90))), Optional.of(ReportedProblem.Kind.OTHER_DEVICE));
@@ -407,7 +407,7 @@ class ExaminationTest {
 
   /** The catalog can be restored from a copy, but the only backup cannot. */
   @Test
-  void whatIsLostWithAnArchiveIsSaidAlsoWhileTheCatalogIsAway() {
+  void dataLostWithAnArchiveIsReportedEvenWhileTheCatalogIsUnreachable() {
     heard.remove("a0");
     heard.remove("a1");
     catalog = Condition.AWAY;
@@ -417,7 +417,7 @@ class ExaminationTest {
   }
 
   @Test
-  void ifThePrimaryArchiveNeverReturnsTheOtherTakesItsPlace() {
+  void theOtherArchiveTakesOverIfThePrimaryNeverReturns() {
     heard.remove("a0");
     Problem.IfGone gone = diagnosis().ifGone(Set.of("a0"), "a0").orElseThrow();
     assertThat(gone.remedy().command()).isEqualTo("backstay primary set vol0 a1");

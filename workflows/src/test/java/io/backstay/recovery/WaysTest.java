@@ -24,7 +24,7 @@ class WaysTest {
   private static final List<Copy> COPIES = List.of(RECORD, SOURCE, LOG, SPOOL, A0, A1);
   private static final List<Set<String>> COMING = List.of(Set.of(), Set.of("a0"));
 
-  /** Each finding of each combination, with the chosen way. */
+  /** Each finding of each combination, with the chosen remedy. */
   private static void walk(BiConsumer<Conditions, Map<Copy, Choice>> check) {
     int each = Condition.values().length;
     int combinations = (int) Math.pow(each, COPIES.size());
@@ -47,17 +47,18 @@ class WaysTest {
   }
 
   private static void require(boolean holds, Conditions all, Object chosen) {
-    // Descriptions for a million combinations would take most of the time.
+    // Build the description only on failure: for a million combinations, it would take most of the
+    // time.
     if (!holds) throw new AssertionError("%s: %s".formatted(all, chosen));
   }
 
-  private static boolean isAnyAway(Conditions all, Copy... copies) {
+  private static boolean isAnyUnreachable(Conditions all, Copy... copies) {
     return List.of(copies).stream().anyMatch(copy -> all.of(copy) == Condition.AWAY);
   }
 
-  /** One pass for all checks, because it takes some seconds. */
+  /** One pass for all checks, because it takes several seconds. */
   @Test
-  void everyCombinationOfConditionsHasOneWayAndNoneThatLosesWhatAnotherSaves() {
+  void everyCombinationOfConditionsHasOneRemedyThatAvoidsNeedlessLoss() {
     List<BiConsumer<Conditions, Map<Copy, Choice>>> checks =
         List.of(
             WaysTest::whatIsAwayIsNeverTakenForLost,
@@ -73,8 +74,10 @@ class WaysTest {
     choices.forEach((copy, choice) -> {
       boolean gaveUp = choice.way() == Way.NOTHING_LEFT;
       if (copy.kind() == Kind.ARCHIVE)
-        require(!gaveUp || !isAnyAway(all, RECORD, SOURCE, LOG, SPOOL, A0, A1), all, choices);
-      if (copy.equals(SOURCE)) require(!gaveUp || !isAnyAway(all, RECORD, A0, A1), all, choices);
+        require(
+            !gaveUp || !isAnyUnreachable(all, RECORD, SOURCE, LOG, SPOOL, A0, A1), all, choices);
+      if (copy.equals(SOURCE))
+        require(!gaveUp || !isAnyUnreachable(all, RECORD, A0, A1), all, choices);
     });
   }
 
@@ -97,7 +100,7 @@ class WaysTest {
             require(
                 all.of(A0) == Condition.FINE
                     || all.of(A1) == Condition.FINE
-                    || !isAnyAway(all, A0, A1, SPOOL),
+                    || !isAnyUnreachable(all, A0, A1, SPOOL),
                 all,
                 choices);
         case LOG -> require(!sourceIsFine || all.of(LOG) == Condition.OLD, all, choices);
@@ -128,7 +131,7 @@ class WaysTest {
     });
   }
 
-  /** If a history can continue, a full backup instead would lose it. */
+  /** If a history can be continued, making a full backup instead would lose it. */
   private static void aFullBackupIsMadeOnlyWhereThereIsNoHistoryToContinue(
       Conditions all, Map<Copy, Choice> choices) {
     choices.forEach((copy, choice) -> {
@@ -137,7 +140,7 @@ class WaysTest {
           copy.kind() == Kind.ARCHIVE
               ? all.of(copy).hasPoints()
               : all.of(A0).hasPoints() || all.of(A1).hasPoints();
-      require(!continued && !isAnyAway(all, A0, A1), all, choices);
+      require(!continued && !isAnyUnreachable(all, A0, A1), all, choices);
     });
   }
 
@@ -151,7 +154,7 @@ class WaysTest {
   }
 
   @Test
-  void aWayThatWouldBeBetterIsNamedWithItsReason() {
+  void aBetterRemedyThatIsRuledOutIsNamedWithTheReason() {
     Conditions all =
         new Conditions(
             Map.of(SOURCE, Condition.FINE, A0, Condition.DAMAGED, A1, Condition.LOST), Set.of());
@@ -164,7 +167,7 @@ class WaysTest {
 
   /** A hash backup would lose the points in between. */
   @Test
-  void whatIsMissingComesFromAnotherArchiveAlsoWhileThatIsBehind() {
+  void missingDataComesFromAnotherArchiveEvenIfThatOneIsBehind() {
     Map<Copy, Condition> all = Map.of(A0, Condition.OLD, A1, Condition.DAMAGED);
     assertThat(Ways.choose(new Conditions(all, Set.of("a0")), A1))
         .extracting(Choice::way, Choice::from)
@@ -173,7 +176,7 @@ class WaysTest {
 
   /** Otherwise a restore would lose the data that a proxy still has. */
   @Test
-  void aRestoreWaitsForWhatAProxyStillHas() {
+  void aRestoreWaitsForDiffsStillAtAProxy() {
     Map<Copy, Condition> all =
         Map.of(SOURCE, Condition.LOST, LOG, Condition.LOST, A0, Condition.FINE);
     for (Copy copy : List.of(SOURCE, LOG)) {
@@ -185,7 +188,7 @@ class WaysTest {
 
   /** Rule R8: clients wrote the same data to the standby. */
   @Test
-  void theStandbyTakesOverWhenTheDataOfTheTargetAreLost() {
+  void theStandbyTakesOverWhenTheTargetsDataIsLost() {
     Copy standby = new Copy(Kind.STANDBY, "s1");
     Map<Copy, Condition> lost = Map.of(SOURCE, Condition.LOST, LOG, Condition.LOST);
     Map<Copy, Condition> all = new TreeMap<>(lost);
@@ -200,7 +203,7 @@ class WaysTest {
   }
 
   @Test
-  void whatHappensIfAServerNeverReturnsIsToldByTheSameRules() {
+  void theSameRulesApplyIfAServerNeverReturns() {
     Conditions all =
         new Conditions(
             Map.of(A0, Condition.AWAY, A1, Condition.FINE, SOURCE, Condition.FINE), Set.of());

@@ -28,7 +28,7 @@ class AutomaticRetentionTest {
   }
 
   @Test
-  void itRetainsOnlyVolumesThatAreDue() throws Exception {
+  void automaticRetentionCoversOnlyVolumesThatAreDue() throws Exception {
     GROUP.servers.protectLogged("log0", 10);
     GROUP.servers.protectLogged("log1", 10);
     assertThat(done()).isEqualTo("[]");

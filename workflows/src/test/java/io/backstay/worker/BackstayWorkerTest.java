@@ -59,7 +59,7 @@ class BackstayWorkerTest {
   }
 
   @Test
-  void runsGoOnWithoutSearchAttributesAndAreListed() throws Exception {
+  void runsWorkWithoutSearchAttributesAndAreListed() throws Exception {
     try (BackstayWorker worker = start()) {
       Started started = runs.start(INPUT);
       assertThat(runs.await(started, Duration.ofSeconds(60)))
@@ -74,7 +74,7 @@ class BackstayWorkerTest {
 
   /** Rule K3: closing a worker stops no operation; the next worker attaches to it. */
   @Test
-  void theNextWorkerGoesOnWhereAClosedOneWatched() throws Exception {
+  void theNextWorkerResumesWatchingForAClosedOne() throws Exception {
     servers.holdStill();
     Started started;
     try (BackstayWorker worker = start()) {
@@ -82,7 +82,7 @@ class BackstayWorkerTest {
       while (servers.operations("s0").isEmpty()) Thread.onSpinWait();
       assertThat(worker.trouble()).isEmpty();
     }
-    servers.goOn();
+    servers.resume();
     try (BackstayWorker next = start()) {
       assertThat(runs.await(started, Duration.ofSeconds(60)))
           .containsInstanceOf(Outcome.Completed.class);
@@ -93,8 +93,8 @@ class BackstayWorkerTest {
   }
 
   /**
-   * Rule K2: a run counts as open if the latest run is open and began with the holder's original
-   * run.
+   * Rule K2: a holder counts as open if the latest run is open and has the holder's original run
+   * id.
    */
   @Test
   void aHolderIsOpenWhenItsLatestRunIsItsOwnOrTemporalCannotTell() throws Exception {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Wrong input leads to a clear failure, never to a run that hangs (rule F3). */
+/** Invalid input leads to a clear failure, never to a run that hangs (rule F3). */
 class BadInputTest {
   private static final TestGroup GROUP = TestGroup.start();
 
@@ -33,47 +33,47 @@ class BadInputTest {
       delimiter = '|',
       quoteCharacter = '~',
       value = {
-        "FullBackup | {\"volume\":\"vol0\",\"mode\":\"FULL\"} | there is no field 'mode'",
-        "FullBackup | {\"volume_name\":\"vol0\"} | there is no field 'volume_name'; there are archive,",
-        "Restore | {\"volume\":\"vol0\",\"too\":\"/x\"} | there is no field 'too'; there are archive, at,",
+        "FullBackup | {\"volume\":\"vol0\",\"mode\":\"FULL\"} | unknown field 'mode'",
+        "FullBackup | {\"volume_name\":\"vol0\"} | unknown field 'volume_name'; the valid fields are archive,",
+        "Restore | {\"volume\":\"vol0\",\"too\":\"/x\"} | unknown field 'too'; the valid fields are archive, at,",
         "FullBackup | {\"volume\":7} | field 'volume' must be text in quotes",
-        "FullBackup | {\"rateLimit\":\"1MiB/s\"} | 'null' is not a volume name",
-        "FullBackup | {\"volume\":\"vol0\",\"rateLimit\":\"fast\"} | 'fast' is not a rate limit",
-        "FullBackup | {\"volume\": | the JSON ends too early",
-        "FullBackup | {volume:vol0} | it is not JSON: see line 1, column 2",
-        "FullBackup | \"vol0\" | it must be one JSON object",
-        "FullBackup | [] | it must be one JSON object",
+        "FullBackup | {\"rateLimit\":\"1MiB/s\"} | 'null' is not a valid volume name",
+        "FullBackup | {\"volume\":\"vol0\",\"rateLimit\":\"fast\"} | 'fast' is not a valid rate limit",
+        "FullBackup | {\"volume\": | the JSON ends unexpectedly",
+        "FullBackup | {volume:vol0} | invalid JSON at line 1, column 2",
+        "FullBackup | \"vol0\" | expected a single JSON object",
+        "FullBackup | [] | expected a single JSON object",
         "Restore | {\"volume\":\"vol0\",\"to\":\"/x\",\"at\":7} | field 'at' must be a time such as",
         "Restore | {\"volume\":\"vol0\",\"to\":\"/x\",\"overwrite\":\"yes\"} | field 'overwrite' must be true or false",
         "SetVolume | {\"volume\":\"log0\",\"proxies\":\"p0\"} | field 'proxies' must be a list",
         "ForEachVolume | {\"volumes\":\"*\",\"run\":\"FullBackup\",\"with\":7} | field 'with' must be a JSON object",
-        "FullBackup | null | none was given",
-        "Restore | {\"volume\":\"vol0\"} | no target was given",
+        "FullBackup | null | none was provided",
+        "Restore | {\"volume\":\"vol0\"} | no target was specified",
         "Restore | {\"volume\":\"vol0\",\"to\":\"/x\",\"gid\":\"7\"} | field 'gid' must be a whole number",
-        "RestoreSource | {\"volume\":\"vol0\",\"gid\":1,\"label\":\"x\"} | give one of gid, at and label",
+        "RestoreSource | {\"volume\":\"vol0\",\"gid\":1,\"label\":\"x\"} | specify only one of 'gid', 'at' and 'label'",
         "VerifyRestore | {\"volume\":\"vol0\",\"gid\":-1} | gid is negative",
         "AddVolume | {\"volume\":\"vol0\",\"kind\":\"round\",\"device\":\"/x\"} | field 'kind' must be plain or logged",
-        "Restore | {\"volume\":\"vol0\",\"to\":\"/x\",\"grant\":\"x\"} | this is no grant",
-        "DeletePoint | {\"volume\":\"vol0\"} | gid is missing",
-        "Resize | {\"volume\":\"vol0\"} | no size was given",
-        "Resize | {\"volume\":\"vol0\",\"sizeBytes\":1000} | must be a multiple of 4096 (of 512",
-        "Resize | {\"volume\":\"vol0\",\"sizeBytes\":-512} | must be a multiple of 4096 (of 512",
-        "Resize | {\"volume\":\"vol0\",\"size\":\"20G\"} | there is no field 'size'",
-        "Synchronize | {\"volume\":\"log0\"} | archive is missing",
-        "Drain | {\"to\":\"a1\"} | server is missing",
-        "ChangePrimary | {\"volume\":\"log0\"} | to is missing",
-        "SwitchTarget | {\"volume\":\"log0\"} | to is missing",
-        "ChangeStandby | {\"volume\":\"log0\"} | storage is missing",
+        "Restore | {\"volume\":\"vol0\",\"to\":\"/x\",\"grant\":\"x\"} | this is not a valid grant",
+        "DeletePoint | {\"volume\":\"vol0\"} | 'gid' is missing",
+        "Resize | {\"volume\":\"vol0\"} | no size was specified",
+        "Resize | {\"volume\":\"vol0\",\"sizeBytes\":1000} | must be a multiple of 4096 (512",
+        "Resize | {\"volume\":\"vol0\",\"sizeBytes\":-512} | must be a multiple of 4096 (512",
+        "Resize | {\"volume\":\"vol0\",\"size\":\"20G\"} | unknown field 'size'",
+        "Synchronize | {\"volume\":\"log0\"} | 'archive' is missing",
+        "Drain | {\"to\":\"a1\"} | 'server' is missing",
+        "ChangePrimary | {\"volume\":\"log0\"} | 'to' is missing",
+        "SwitchTarget | {\"volume\":\"log0\"} | 'to' is missing",
+        "ChangeStandby | {\"volume\":\"log0\"} | 'storage' is missing",
         "ChangeStandby | {\"volume\":\"log0\",\"storage\":\"s1\",\"device\":\"x\"} | not an absolute path",
-        "Synchronize | {\"volume\":\"log0\",\"archive\":\"a1\",\"stop\":true,\"rateLimit\":\"1MiB/s\"} | rateLimit is not possible together with stop",
-        "SetVolume | {\"volume\":\"log0\"} | nothing to change was given",
-        "SetVolume | {\"volume\":\"log0\",\"compression\":\"zip\"} | 'zip' is no compression",
-        "SetVolume | {\"volume\":\"log0\",\"rateLimit\":\"0\"} | '0' is not a rate limit",
-        "SetVolume | {\"volume\":\"log0\",\"cutInterval\":\"0s\"} | is whole seconds, 1 to",
-        "SetVolume | {\"volume\":\"log0\",\"proxies\":[]} | is a list of different servers",
-        "SetVolume | {\"volume\":\"log0\",\"proxies\":[\"p0\",\"p0\"]} | is a list of different"
+        "Synchronize | {\"volume\":\"log0\",\"archive\":\"a1\",\"stop\":true,\"rateLimit\":\"1MiB/s\"} | 'rateLimit' cannot be combined with 'stop'",
+        "SetVolume | {\"volume\":\"log0\"} | nothing to change: specify",
+        "SetVolume | {\"volume\":\"log0\",\"compression\":\"zip\"} | 'zip' is not a compression type",
+        "SetVolume | {\"volume\":\"log0\",\"rateLimit\":\"0\"} | '0' is not a valid rate limit",
+        "SetVolume | {\"volume\":\"log0\",\"cutInterval\":\"0s\"} | must be a whole number of seconds from 1 to",
+        "SetVolume | {\"volume\":\"log0\",\"proxies\":[]} | must be a list of distinct servers",
+        "SetVolume | {\"volume\":\"log0\",\"proxies\":[\"p0\",\"p0\"]} | must be a list of distinct"
       })
-  void jsonThatIsNotTheInputFailsTheRun(String type, String json, String reason) throws Exception {
+  void invalidJsonInputFailsTheRun(String type, String json, String reason) throws Exception {
     Refusal refusal = refused(type, json);
     assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
     assertThat(refusal.message()).contains(reason);
@@ -94,18 +94,19 @@ class BadInputTest {
   void aMissingArgumentFailsTheRun(String type) throws Exception {
     Refusal refusal = refused(type, null);
     assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(refusal.message()).isEqualTo(type + " takes one JSON object, none was given");
+    assertThat(refusal.message())
+        .isEqualTo(type + " requires a JSON object as input, but none was provided");
   }
 
   @Test
-  void anUnknownTypeFailsAndListsThoseThereAre() throws Exception {
+  void anUnknownTypeFailsAndListsTheKnownTypes() throws Exception {
     Refusal refusal = refused("FullBakcup", "{\"volume\":\"vol0\"}");
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_WORKFLOW);
     assertThat(refusal.message()).isEqualTo("there is no workflow 'FullBakcup'");
     assertThat(refusal.found()).isEqualTo("there are " + String.join(", ", RunType.names()));
   }
 
-  /** Temporal would end the run without an understandable reason. */
+  /** Temporal would otherwise end the run with an incomprehensible reason. */
   @Test
   void anInputOfAnyLengthEndsInAShortFailure() throws Exception {
     String json = "{\"volume\":\"%s\"}".formatted("v".repeat(1_500_000));
@@ -128,23 +129,23 @@ class BadInputTest {
       GROUP.signal(run, signal, Map.of());
     }
     assertThat(GROUP.status(run).operation()).isNotNull();
-    GROUP.servers.goOn();
+    GROUP.servers.resume();
     assertThat(GROUP.await(run)).isInstanceOf(Outcome.Completed.class);
   }
 
-  /** Otherwise a schedule with a typing mistake would succeed each night. */
+  /** Otherwise a schedule with a typo would succeed each night. */
   @Test
-  void aNameThatIsNoVolumeFailsTheRunAfterTheOthers() throws Exception {
+  void anUnknownVolumeFailsTheRunAfterTheOthersFinish() throws Exception {
     Outcome outcome =
         GROUP.await(GROUP.runs.start(new ForEachVolume.Input("vol0,vlo1", "FullBackup", null)));
     assertThat(((Outcome.Failed) outcome).refusal())
         .returns("1 of 2 failed", Refusal::message)
-        .returns("vlo1: there is no volume of this name", Refusal::found);
+        .returns("vlo1: there is no volume with this name", Refusal::found);
   }
 
-  /** With the words of the command line (rule K2). */
+  /** In the same words as the command line (rule K2). */
   @Test
-  void aRunOfManyVolumesNamesTheRunThatIsInItsWay() throws Exception {
+  void aMultiVolumeRunNamesTheRunThatBlocksIt() throws Exception {
     GROUP.servers.holdStill();
     Started manual = GROUP.runs.start(new FullBackup.Input("vol0", "1MiB/s", null));
     GROUP.until(() -> GROUP.status(manual).operation() != null);
@@ -152,7 +153,7 @@ class BadInputTest {
         GROUP.await(GROUP.runs.start(new ForEachVolume.Input("vol0", "FullBackup", null)));
     assertThat(((Outcome.Failed) outcome).refusal().found())
         .startsWith("vol0: full-backup/vol0 is running already. Next: wait for it");
-    GROUP.servers.goOn();
+    GROUP.servers.resume();
     GROUP.await(manual);
   }
 }

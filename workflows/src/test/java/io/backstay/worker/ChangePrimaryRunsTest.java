@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The run ChangePrimary (rule R6). */
+/** The ChangePrimary run (rule R6). */
 class ChangePrimaryRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -37,7 +37,7 @@ class ChangePrimaryRunsTest {
   }
 
   @Test
-  void anotherArchiveIsThePrimaryAndTheOldOneGetsTheLogAsBefore() throws Exception {
+  void anotherArchiveBecomesThePrimaryAndTheOldOneStillGetsTheLog() throws Exception {
     ChangePrimary.Result result = change("log0", "a1");
     assertThat(result.before()).isEqualTo("a0");
     assertThat(record("s0", "log0"))
@@ -51,7 +51,7 @@ class ChangePrimaryRunsTest {
   }
 
   @Test
-  void theOldOneMayBeDown() throws Exception {
+  void theOldPrimaryMayBeDown() throws Exception {
     group.servers.protect(record("c0", "log0").withArchive("a1"));
     group.servers.stop("a0");
     assertThat(change("log0", "a1").primary()).isEqualTo("a1");
@@ -59,10 +59,11 @@ class ChangePrimaryRunsTest {
   }
 
   /**
-   * Nobody knows which points it has, so a person must accept that the newest ones may be missing.
+   * It is unknown which points the old primary has, so a person must accept that the newest ones
+   * may be missing.
    */
   @Test
-  void ofAPlainVolumeSomebodyAcceptsThatTheOldOneDoesNotAnswer() throws Exception {
+  void anUnreachableOldPrimaryOfAPlainVolumeMustBeAccepted() throws Exception {
     group.servers.protect(record("c0", "vol0").withReplica("a1"));
     group.servers.stop("a0");
     Refusal refusal = group.refused(new ChangePrimary.Input("vol0", "a1", null));
@@ -84,7 +85,7 @@ class ChangePrimaryRunsTest {
 
   /** The other changes continue, and the failure names the one that failed. */
   @Test
-  void anArchiveBecomesThePrimaryOneOfAllVolumesThatHaveACopyThere() throws Exception {
+  void anArchiveBecomesThePrimaryOfAllVolumesThatHaveACopyThere() throws Exception {
     group.servers.protectLogged("log1", 4);
     group.servers.protectLogged("log2", 4);
     group.servers.protect(record("c0", "log0").withArchive("a1"));

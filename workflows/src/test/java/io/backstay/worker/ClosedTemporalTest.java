@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs have the rights of the servers, so only members may send requests to Temporal (rule U1). */
+/** Runs have the servers' privileges, so only members may send requests to Temporal (rule U1). */
 @Slow
 @Timeout(120)
 class ClosedTemporalTest {
@@ -56,7 +56,7 @@ class ClosedTemporalTest {
 
   /** Rule N4: the certificate of a removed worker is still valid. */
   @Test
-  void operatorsAndWorkersAreLetInUntilTheyAreRemoved() throws Exception {
+  void operatorsAndWorkersAreAdmittedUntilTheyAreRemoved() throws Exception {
     temporal.admit("w0", Role.WORKER);
     assertThatCode(() -> ask(temporal.access("operator"))).doesNotThrowAnyException();
     try (Runs runs = Runs.connect(temporal.access("w0"), "default", "", Time.system())) {
@@ -78,7 +78,7 @@ class ClosedTemporalTest {
   }
 
   @Test
-  void otherMembersAreNot() throws IOException {
+  void otherMembersAreRefused() throws IOException {
     for (Role role : List.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.CATALOG)) {
       temporal.admit(role.word(), role);
       assertThatThrownBy(() -> ask(temporal.access(role.word())))
@@ -87,7 +87,7 @@ class ClosedTemporalTest {
   }
 
   @Test
-  void nobodyIsLetInWithoutACertificateOfTheGroup(@TempDir Path other) throws Exception {
+  void aClientWithoutAGroupCertificateIsRefused(@TempDir Path other) throws Exception {
     CertificateAuthority.create(other, "g0", Time.system()).issue("operator", Role.OPERATOR, other);
     TemporalAccess.Member forged =
         new TemporalAccess.Member(
@@ -101,9 +101,9 @@ class ClosedTemporalTest {
         .isInstanceOf(UnreachableException.class);
   }
 
-  /** At a cluster, this would be the way into the namespace of another group. */
+  /** On a shared cluster, this would give access to another group's namespace. */
   @Test
-  void anAuthoritySpeaksOnlyForItsOwnGroup(@TempDir Path other) throws Exception {
+  void anAuthorityIsTrustedOnlyForItsOwnGroup(@TempDir Path other) throws Exception {
     CertificateFiles files =
         CertificateAuthority.create(other, "g1", Time.system())
             .issue("operator", Role.OPERATOR, other);
@@ -120,9 +120,9 @@ class ClosedTemporalTest {
         .hasMessageContaining("PERMISSION_DENIED");
   }
 
-  /** Temporal's own services listen there, and obey every request. */
+  /** Temporal's own services listen on these ports and execute any request. */
   @Test
-  void nobodyIsLetInAtThePortsInside() throws Exception {
+  void theInternalPortsAdmitNoOne() throws Exception {
     List<Integer> ports = temporal.ports();
     assertThat(ports).as("frontend, UI and three inside").hasSize(5);
     for (int port : ports) {
@@ -146,7 +146,7 @@ class ClosedTemporalTest {
   }
 
   @Test
-  void theWebUiIsForWhoKnowsItsPathAndForItsOwnPages() throws Exception {
+  void theWebUiServesOnlyItsSecretPathAndItsOwnPages() throws Exception {
     String ui = temporal.uiUrl();
     String runs = "/api/v1/namespaces/default/workflows";
     assertThat(status(ui)).isEqualTo(302);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The runs Drain and DrainVolume (rule R9). */
+/** The Drain and DrainVolume runs (rule R9). */
 class DrainRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -45,7 +45,7 @@ class DrainRunsTest {
 
   /** The old copies remain as they are. */
   @Test
-  void allVolumesLeaveAnArchive() throws Exception {
+  void allVolumesAreMovedOffAnArchive() throws Exception {
     int before = group.servers.points("log0").size();
     Drain.Result result = drain("a0", null);
     assertThat(result.failed()).isEmpty();
@@ -74,7 +74,7 @@ class DrainRunsTest {
   }
 
   @Test
-  void aDeadArchiveIsLeftByVolumesThatHaveAnotherCopy() throws Exception {
+  void volumesWithAnotherCopyAreMovedOffADeadArchive() throws Exception {
     group.servers.forget("vol0");
     for (String volume : List.of("log0", "log1"))
       group.servers.protect(record(volume).withArchive("a1"));
@@ -85,7 +85,7 @@ class DrainRunsTest {
 
   /** A person accepts that only this archive has the older points. */
   @Test
-  void whatADeadArchiveHadAloneIsBackedUpAnew() throws Exception {
+  void volumesThatOnlyADeadArchiveHadAreBackedUpAgain() throws Exception {
     group.servers.stop("a0");
     Drain.Result result =
         group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
@@ -107,7 +107,7 @@ class DrainRunsTest {
   }
 
   @Test
-  void whereNoServerCanTakeOverEachVolumeSaysWhatIsMissing() throws Exception {
+  void eachVolumeSaysWhatIsMissingIfNoServerCanTakeOver() throws Exception {
     assertThat(drain("p0", null).failed().get("log0"))
         .contains("there is no other proxy")
         .contains("up --proxies");
@@ -119,7 +119,7 @@ class DrainRunsTest {
 
   /** The clients have to disconnect from the storage themselves. */
   @Test
-  void aStandbyBecomesTheTargetOfWhatAStorageServes() throws Exception {
+  void aStandbyBecomesTheTargetWhenAStorageIsDrained() throws Exception {
     group.completed(
         new ChangeStandby.Input("log0", "s1", null, null, null), ChangeStandby.Result.class);
     assertThat(drain("s0", null).failed().get("log0"))

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The run FullBackup (rules K2 to K4, rule F5). */
+/** The FullBackup run (rules K2 to K4, rule F5). */
 class FullBackupTest {
   private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
 
@@ -33,7 +33,7 @@ class FullBackupTest {
   }
 
   @Test
-  void aBackupMakesAPointAndLeavesNothingBehind() throws Exception {
+  void aBackupCreatesAPointAndLeavesNothingBehind() throws Exception {
     FullBackup.Result result =
         group.completed(new FullBackup.Input("vol0", "100MiB/s", "a0"), FullBackup.Result.class);
     assertThat(result.gid()).isEqualTo(2);
@@ -60,7 +60,7 @@ class FullBackupTest {
                 null,
                 null,
                 null));
-    group.servers.goOn();
+    group.servers.resume();
     group.completed(started, FullBackup.Result.class);
   }
 
@@ -80,7 +80,7 @@ class FullBackupTest {
 
   /** Rule F3: the failure names the existing volumes, and the run reserved nothing. */
   @Test
-  void anUnknownVolumeIsRefusedWithTheNamesThereAre() throws Exception {
+  void anUnknownVolumeIsRefusedWithTheKnownNames() throws Exception {
     Refusal refusal = group.refused(new FullBackup.Input("vol7", null, null));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
     assertThat(refusal.found()).isEqualTo("volumes vol0");
@@ -88,7 +88,7 @@ class FullBackupTest {
   }
 
   @Test
-  void anArchiveThatIsNotTheVolumesIsRefused() throws Exception {
+  void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     Refusal refusal = group.refused(new FullBackup.Input("vol0", null, "a7"));
     assertThat(refusal.code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
     assertThat(refusal.found()).isEqualTo("a0");
@@ -100,7 +100,7 @@ class FullBackupTest {
   @EnumSource(
       value = RefusalCode.class,
       names = {"SOURCE_CHANGED", "SOURCE_SHORTER", "WRONG_STATE", "DIFFERENT_INPUT", "WRONG_GROUP"})
-  void aRefusalOfTheStorageEndsTheRun(RefusalCode code) throws Exception {
+  void aRefusalByTheStorageEndsTheRun(RefusalCode code) throws Exception {
     Refusal given = new Refusal(code, "no", "back up", "a change", "look");
     group.servers.refuse((server, command) -> command instanceof Command.Start, given);
     assertThat(group.refused(INPUT)).isEqualTo(given);
@@ -108,11 +108,11 @@ class FullBackupTest {
   }
 
   /**
-   * Rule K4: after a refusal of class retry, the call is repeated, and the reason is visible
-   * meanwhile.
+   * Rule K4: after a retryable refusal, the call is retried, and the reason is visible in the
+   * meantime.
    */
   @Test
-  void aRefusalOfClassRetryIsTriedAgain() throws Exception {
+  void aRetryableRefusalIsRetried() throws Exception {
     group.servers.refuse(
         (server, command) -> command instanceof Command.Start,
         Refusal.of(RefusalCode.NO_SPACE, "a0 is full").next("make room"));
@@ -126,13 +126,15 @@ class FullBackupTest {
   }
 
   @Test
-  void aStorageThatIsAwayIsWaitedFor() throws Exception {
+  void aRunWaitsForAnUnreachableStorage() throws Exception {
     group.servers.stop("s0");
     Started started = group.begin(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
     assertThat(describe().waiting().getFirst().toString())
         .startsWith("CarryOut since 2026-11-21T08:00:0") // by the watcher's clock
         .contains("s0 at h:9: connection refused");
+    assertThat(describe().waiting().getFirst().unanswered())
+        .hasValueSatisfying(server -> assertThat(server.server()).isEqualTo("s0"));
     group.servers.restart("s0");
     assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
   }
@@ -147,19 +149,17 @@ class FullBackupTest {
 
   /** Rule K3. */
   @Test
-  void aParkedOperationIsStartedAgain() throws Exception {
+  void aParkedOperationIsRestarted() throws Exception {
     group.servers.holdStill();
     Started started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.servers.park();
     group.until(() -> group.servers.operations("s0").containsValue(State.RUNNING));
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
   }
 
-  /**
-   * Rule K2: a run whose reservation another run took over ends as superseded and undoes nothing.
-   */
+  /** Rule K2: a run whose reservation was taken over ends as superseded and undoes nothing. */
   @Test
   void aSupersededRunUndoesNothing() throws Exception {
     group.servers.holdStill();
@@ -184,7 +184,7 @@ class FullBackupTest {
 
   /** Rule K2: a conflict ends the run and names the holder of the volume, whatever its id is. */
   @Test
-  void aVolumeThatIsHeldIsLeftToItsHolder() throws Exception {
+  void aHeldVolumeIsLeftToItsHolder() throws Exception {
     group.servers.holdStill();
     Started first = group.startRaw("FullBackup", "someone-elses-id", "{\"volume\":\"vol0\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
@@ -192,16 +192,16 @@ class FullBackupTest {
     Outcome.Failed failed = (Outcome.Failed) group.end(second);
     assertThat(failed.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
     assertThat(failed.holder().map(Reservation::workflowId)).contains("someone-elses-id");
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.completed(first, FullBackup.Result.class).gid()).isEqualTo(2);
   }
 
   /**
-   * Rule K2: a run counts as open if its latest run is open and began with the holder's original
-   * run.
+   * Rule K2: a holder counts as open if the latest run is open and has the holder's original run
+   * id.
    */
   @Test
-  void aHolderWhoseRunIsOverIsSuperseded() throws Exception {
+  void aHolderWhoseRunHasFinishedIsSuperseded() throws Exception {
     group.servers.reserved(
         new Reservation(
             "vol0",
@@ -217,14 +217,14 @@ class FullBackupTest {
 
   /** Rule K4: there is no deadline, but an alarm after 15 minutes without progress. */
   @Test
-  void whatDoesNotMoveForAQuarterOfAnHourRaisesAnAlarmThatEndsWhenItMoves() throws Exception {
+  void aFifteenMinuteStallRaisesAnAlarmThatClearsOnProgress() throws Exception {
     group.servers.holdStill();
     Started started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
     group.time.jump(Duration.ofMinutes(16));
     group.until(() -> group.status(started).alarm() != null);
     assertThat(group.status(started).alarm())
-        .startsWith("full-backup of vol0 at s0 has made no progress since 2026-11-21T08:00:");
+        .startsWith("full-backup of vol0 on s0 has made no progress since 2026-11-21T08:00:");
     assertThat(
             group
                 .metrics
@@ -233,7 +233,7 @@ class FullBackupTest {
                 .counter()
                 .count())
         .isEqualTo(1);
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(2);
     assertThat(group.history("full-backup/vol0").split("\"signalName\": \"alarm\"", -1))
         .as("raised once and taken back once")
@@ -241,7 +241,7 @@ class FullBackupTest {
   }
 
   @Test
-  void aCatalogThatIsAwayIsWaitedForSinceItWasFirstAsked() throws Exception {
+  void theWaitForAnUnreachableCatalogCountsFromTheFirstRequest() throws Exception {
     group.servers.stop("c0");
     Started started = group.begin(INPUT);
     group.until(() -> !describe().waiting().isEmpty());
@@ -253,7 +253,7 @@ class FullBackupTest {
   }
 
   @Test
-  void theArchiveBeingAwayIsTheStoragesToWaitFor() throws Exception {
+  void theStorageHandlesTheWaitForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
     Started started = group.begin(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
-import io.backstay.model.LogPlan;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -22,27 +22,28 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** By rule H8: a gap in the log of a volume is closed without a command. */
+/** Rule H8: a gap in the log of a volume is closed without a command. */
 class GapBackupsTest {
   private static final Instant NOW = Instant.parse("2026-12-21T12:00:00Z");
   private static final ProtectionRecord VOL0 =
-      new ProtectionRecord(
-          1,
-          "vol0",
-          VolumeKind.LOGGED,
-          1 << 20,
-          "/dev/x",
-          "s0",
-          List.of("a0"),
-          "a0",
-          Optional.of(new LogPlan("/dev/l", 1 << 30, 1 << 26)));
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.LOGGED)
+          .sizeBytes(1 << 20)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
+          .build();
 
   private final List<HashBackup.Input> begun = new ArrayList<>();
   private final GapBackups gaps = new GapBackups(new Answers(), begun::add);
   private int session = 1;
   private boolean isProtected = true;
   private boolean hasPoint = true;
-  private Optional<String> putBack = Optional.empty();
+  private Optional<String> rolledBack = Optional.empty();
 
   private final class Answers implements Servers {
     @Override
@@ -52,7 +53,7 @@ class GapBackupsTest {
 
     @Override
     public CatalogView catalog() {
-      return new CatalogView(
+      return Brief.catalogView(
           new CatalogMark(new History("0000000a", List.of()), 1),
           "g",
           NOW,
@@ -84,7 +85,7 @@ class GapBackupsTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            putBack);
+            rolledBack);
     return facts(Optional.of(log), Optional.empty());
   }
 
@@ -95,7 +96,7 @@ class GapBackupsTest {
     return facts(
         Optional.empty(),
         Optional.of(
-            new Reply.ArchiveFacts(newest, Optional.empty(), Optional.empty(), Optional.empty())));
+            Brief.archiveFacts(newest, Optional.empty(), Optional.empty(), Optional.empty())));
   }
 
   private static Reply.VolumeFacts facts(
@@ -120,7 +121,7 @@ class GapBackupsTest {
   }
 
   @Test
-  void oneBackupBeginsForEachGapThatStays() throws Exception {
+  void oneBackupStartsForEachPersistentGap() throws Exception {
     assertThat(begunAfter(3)).isZero();
     isProtected = false;
     session = 2;
@@ -132,12 +133,12 @@ class GapBackupsTest {
   }
 
   @Test
-  void nothingBeginsWithoutAPointOrIfAPersonHasToChoose() throws Exception {
+  void nothingStartsWithoutAPointOrIfAnOperatorMustDecide() throws Exception {
     isProtected = false;
     hasPoint = false;
     assertThat(begunAfter(3)).isZero();
     hasPoint = true;
-    putBack = Optional.of("an older copy");
+    rolledBack = Optional.of("an older copy");
     assertThat(begunAfter(3)).isZero();
   }
 }

@@ -39,7 +39,7 @@ final class GroupAtRealTemporal implements AutoCloseable {
     return start(temporal.access(), namespace);
   }
 
-  /** A worker that is connected in this way. */
+  /** Starts a worker that connects with this access. */
   static GroupAtRealTemporal start(TemporalAccess access, String namespace) {
     GroupAtRealTemporal group = new GroupAtRealTemporal(access, namespace, namespace);
     group.startWorker();

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Interrupts every run at each call to a server, before and after the server acts, in every
- * possible way. The run ends like an undisturbed one, or as cancelled, and leaves nothing transient
- * (rules K2 and K3, rule F5).
+ * possible way. The run ends like an undisturbed one, or as cancelled, and leaves no transient
+ * state (rules K2 and K3, rule F5).
  */
 @Slow
 class InterruptionTest {
@@ -88,9 +88,9 @@ class InterruptionTest {
       assertThat(group.servers.isSteady()).as(name + " is steady").isTrue();
     }
 
-    /** The target of a restore is not empty any more, so the next restore uses another one. */
+    /** The target of a restore is no longer empty, so the next restore uses another one. */
     Outcome again() throws UnreachableException, RefusedException {
-      RunInput input =
+      RunInput<?> input =
           scenario.input() instanceof Restore.Input restore
               ? new Restore.Input(
                   restore.volume(), null, null, null, null, "n0:/elsewhere", null, null, null)
@@ -115,7 +115,7 @@ class InterruptionTest {
     }
 
     /** The next run did the work, or found nothing left to do. */
-    void assertMended(Outcome next) {
+    void assertRepaired(Outcome next) {
       if (!(next instanceof Outcome.Failed failed)) {
         assertDone(next);
         return;
@@ -150,7 +150,7 @@ class InterruptionTest {
     void of(Attempt attempt, int call, Moment moment) throws Exception;
   }
 
-  /** The place in a run at which it is interrupted. */
+  /** The step at which a run is interrupted. */
   private record Place(Scenario scenario, int call, Moment moment) {
     String name(String how) {
       return "%s-%s-%s-%d".formatted(scenario, how, moment, call);
@@ -180,8 +180,8 @@ class InterruptionTest {
   }
 
   /**
-   * Runs trials in parallel, because they mostly wait, and returns their failures. They get a new
-   * test server, because it becomes slower with each timer that it has ever had.
+   * Runs trials in parallel, because they mostly wait, and returns their failures. They get a fresh
+   * test server, because a server slows down with every timer that it has ever had.
    */
   private static List<Throwable> tryTogether(List<Place> places, String how, Trial trial) {
     List<Future<?>> tried = new ArrayList<>();
@@ -205,7 +205,7 @@ class InterruptionTest {
   /** Rule K3: the next worker attaches to running operations; nothing is done twice. */
   @Sampled
   @Test
-  void theDeathOfTheWorkerAtAnyStepChangesNothing() throws Exception {
+  void aWorkerCrashAtAnyStepChangesNothing() throws Exception {
     tryEverywhere(
         Scenario.ALL,
         "death",
@@ -282,15 +282,15 @@ class InterruptionTest {
           assertThat(done || attempt.scenario.undone().test(attempt.group.servers))
               .as(attempt.name + " is done or undone")
               .isTrue();
-          attempt.assertMended(attempt.again());
+          attempt.assertRepaired(attempt.again());
         });
     assertThat(outcomes).hasAtLeastOneElementOfType(Outcome.Cancelled.class);
   }
 
-  /** Rule K2: the next start supersedes what a terminated run left. */
+  /** Rule K2: the next start supersedes anything left by a terminated run. */
   @Sampled
   @Test
-  void aTerminationAtAnyStepIsMendedByTheNextStart() throws Exception {
+  void aTerminationAtAnyStepIsRepairedByTheNextStart() throws Exception {
     List<Scenario> reserving =
         Scenario.ALL.stream()
             .filter(scenario -> Exclusion.reserves(scenario.input().kindOfRun()))
@@ -312,7 +312,7 @@ class InterruptionTest {
           Started started = attempt.group.begin(attempt.scenario.input());
           reached.await();
           assertThat(attempt.group.await(started)).isInstanceOf(Outcome.Terminated.class);
-          attempt.assertMended(attempt.again());
+          attempt.assertRepaired(attempt.again());
         });
   }
 }

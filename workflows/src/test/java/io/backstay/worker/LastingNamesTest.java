@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
  */
 class LastingNamesTest {
   @Test
-  void nothingThatLastsIsRenamed() throws IOException {
+  void persistentNamesNeverChange() throws IOException {
     Map<String, Set<String>> now = new TreeMap<>();
     for (Class<?> sealed :
         List.of(Message.class, Reply.class, Command.class, Work.class, WorkResult.class))
@@ -95,7 +95,7 @@ class LastingNamesTest {
             .map(NamedType::getName));
   }
 
-  /** "Heal takes: archive from volume", "Heal returns: healed". */
+  /** For example "Heal takes: archive from volume", "Heal returns: healed". */
   private static Map<String, Set<String>> workflow(RunType type) {
     Method method = method(type);
     String name = method.getAnnotation(WorkflowMethod.class).name();

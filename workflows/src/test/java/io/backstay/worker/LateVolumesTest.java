@@ -16,6 +16,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Lateness;
+import io.backstay.twin.Brief;
 import io.backstay.twin.ManualTime;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -33,14 +34,20 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/**
- * By rule S3: backups older than twice the schedule's interval are reported, even if nothing runs.
- */
+/** Rule S3: backups older than twice the schedule's interval are reported, even if nothing runs. */
 class LateVolumesTest {
   private static final Instant NOW = Instant.parse("2026-12-21T12:00:00Z");
   private static final ProtectionRecord VOL0 =
-      new ProtectionRecord(
-          1, "vol0", VolumeKind.PLAIN, 1 << 20, "/dev/x", "s0", List.of("a0"), "a0");
+      ProtectionRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.PLAIN)
+          .sizeBytes(1 << 20)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .build();
 
   private final List<ScheduleRecord> schedules = new ArrayList<>();
   private final List<OperationReport> ledger = new ArrayList<>();
@@ -70,7 +77,7 @@ class LateVolumesTest {
                             Optional.empty(),
                             Optional.empty(),
                             Optional.of(
-                                new Reply.ArchiveFacts(
+                                Brief.archiveFacts(
                                     Optional.of(point),
                                     Optional.empty(),
                                     Optional.empty(),
@@ -82,7 +89,7 @@ class LateVolumesTest {
 
     @Override
     public CatalogView catalog() {
-      return new CatalogView(
+      return Brief.catalogView(
           new CatalogMark(new History("0000000a", List.of()), 1),
           "g",
           NOW,
@@ -112,7 +119,7 @@ class LateVolumesTest {
         since);
   }
 
-  /** By rule S2: a run that waits for its window is not late. */
+  /** Rule S2: a run that waits for its window is not late. */
   @Test
   void onlyTimeInTheWindowCounts() throws Exception {
     newest.put("a0", point(8, ago(7)));
@@ -171,7 +178,7 @@ class LateVolumesTest {
   }
 
   @Test
-  void aReplicaIsLateWhenItLacksAPointAndIsOlderThanTwiceItsSchedule() throws Exception {
+  void aReplicaIsLateWhenItLacksAPointAndIsOlderThanTwoIntervals() throws Exception {
     schedules.add(hourly("Replicate", false, ago(100)));
     newest.put("a0", point(8, ago(0)));
     newest.put("a1", point(7, ago(5)));
@@ -180,7 +187,7 @@ class LateVolumesTest {
         .singleElement()
         .asString()
         .startsWith(
-            "the replica at a1 is late since 2026-12-21T09:00:00Z, it is of 2026-12-21T07:00");
+            "the replica on a1 has been overdue since 2026-12-21T09:00:00Z; the last one is from 2026-12-21T07:00");
     newest.remove("a1");
     assertThat(measured()).as("it has nothing at all").containsOnlyKeys("replicate");
     newest.put("a1", point(8, ago(5)));
@@ -188,7 +195,7 @@ class LateVolumesTest {
   }
 
   @Test
-  void aPausedScheduleAlarmsNobodyAndAResumedOneHasItsTime() throws Exception {
+  void aPausedScheduleRaisesNoAlarmAndAResumedOneGetsAGracePeriod() throws Exception {
     newest.put("a0", point(8, ago(50)));
     schedules.add(hourly("FullBackup", true, ago(100)));
     assertThat(measured()).isEmpty();
@@ -199,12 +206,12 @@ class LateVolumesTest {
   }
 
   @Test
-  void aVerificationIsLateThatNoLedgerHas() throws Exception {
+  void aVerificationMissingFromAllLedgersIsLate() throws Exception {
     newest.put("a0", point(8, ago(0)));
     schedules.add(hourly("VerifyRestore", false, ago(10)));
     assertThat(told()).singleElement().asString().contains("there is none yet");
     ledger.add(
-        new OperationReport(
+        Brief.operationReport(
             "r1/verify",
             OperationKind.VERIFY,
             "vol0",

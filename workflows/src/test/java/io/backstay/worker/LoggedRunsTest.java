@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * The runs Snapshot, Apply and Merge, which need a volume with a log (rules M1 and K5, rule F5).
+ * The Snapshot, Apply and Merge runs, which need a volume with a log (rules M1 and K5, rule F5).
  */
 class LoggedRunsTest {
   private final TestGroup group = TestGroup.start();
@@ -57,7 +57,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void aSnapshotIsTakenAndWaitedForUntilAnArchiveHasIt() throws Exception {
+  void aSnapshotRunWaitsUntilAnArchiveHasTheSnapshot() throws Exception {
     Snapshot.Result result = group.completed(snapshot(null, null), Snapshot.Result.class);
     Point point = group.servers.points("log0").getLast();
     assertThat(result)
@@ -76,7 +76,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void whoDoesNotWaitIsToldThatNoArchiveHasItYet() throws Exception {
+  void aCallerThatDoesNotWaitIsToldThatNoArchiveHasTheSnapshotYet() throws Exception {
     Snapshot.Result result = group.completed(snapshot(false, null), Snapshot.Result.class);
     assertThat(result.gid()).isEqualTo(4);
     assertThat(result.restorable()).isFalse();
@@ -84,7 +84,7 @@ class LoggedRunsTest {
     assertThat(group.servers.journal()).doesNotContain("a0 ListPoints");
   }
 
-  /** By rule H7: separate runs do this, and the backup does not wait for them. */
+  /** Rule H7: separate runs do the replications, and the backup does not wait for them. */
   @Test
   void aBackupIsFollowedByReplicationsToTheReplicas() throws Exception {
     group.completed(new Replicate.Input("log0", "a1", null, null, null), Replicate.Result.class);
@@ -113,7 +113,7 @@ class LoggedRunsTest {
    * between.
    */
   @Test
-  void eachRequestIsASnapshotOfItsOwn() throws Exception {
+  void eachRequestCreatesItsOwnSnapshot() throws Exception {
     group.servers.stop("a0");
     Started first = group.begin(snapshot(null, "r1"));
     group.until(() -> waitsForTheArchive(first));
@@ -132,7 +132,7 @@ class LoggedRunsTest {
 
   /** Rule K4. */
   @Test
-  void anArchiveThatIsAwayIsWaitedFor() throws Exception {
+  void aRunWaitsForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
     Started started = group.begin(snapshot(null, null));
     group.until(() -> !waits(started).isEmpty());
@@ -153,7 +153,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void aVolumeThatIsClearedMeanwhileIsNotWaitedFor() throws Exception {
+  void theWaitEndsIfTheVolumeIsCleared() throws Exception {
     group.servers.holdStill();
     Started started = group.begin(snapshot(null, null));
     group.until(() -> group.servers.operations("s0").size() == 1);
@@ -162,7 +162,7 @@ class LoggedRunsTest {
           if (command instanceof Command.ListPoints) group.servers.forget("log0");
         },
         (_, _, _) -> {});
-    group.servers.goOn();
+    group.servers.resume();
     Outcome.Failed failed = (Outcome.Failed) group.end(started);
     assertThat(failed.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
   }
@@ -171,7 +171,7 @@ class LoggedRunsTest {
    * Rule X4: the image becomes a point when its log has arrived; other runs do not wait for that.
    */
   @Test
-  void aBackupEndsWhenItIsRestorableAndHoldsTheVolumeNoLonger() throws Exception {
+  void aBackupFinishesWhenItIsRestorableAndNoLongerHoldsTheVolume() throws Exception {
     group.servers.interrupt(
         (_, _, command) -> {
           if (command instanceof Command.ListPoints) group.servers.holdStill();
@@ -182,12 +182,12 @@ class LoggedRunsTest {
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(gids()).doesNotContain(4L);
     group.servers.undisturbed();
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(4);
     assertThat(gids()).contains(4L);
   }
 
-  /** By rule X5: after this many passes, the log is discarded when the image was sent. */
+  /** Rule X5: in this many passes, the log is discarded after the image has been sent. */
   private Started backUpLosing(int times) throws Exception {
     AtomicInteger passes = new AtomicInteger();
     group.servers.interrupt(
@@ -201,9 +201,9 @@ class LoggedRunsTest {
     return group.begin(new FullBackup.Input("log0", null, null));
   }
 
-  /** By rule X5. */
+  /** Rule X5. */
   @Test
-  void aBackupWhoseLogIsGivenUpBeforeTheArchiveHasItBeginsAgain() throws Exception {
+  void aBackupRestartsIfItsLogIsDiscardedBeforeTheArchiveHasIt() throws Exception {
     group.completed(backUpLosing(2), FullBackup.Result.class);
     assertThat(group.servers.operations("s0")).hasSize(3);
     assertThat(gids()).contains(4L);
@@ -211,7 +211,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void aBackupWhoseLogIsGivenUpEachTimeEndsAndSaysSo() throws Exception {
+  void aBackupWhoseLogIsDiscardedEveryTimeFailsAndSaysSo() throws Exception {
     Outcome.Failed failed = (Outcome.Failed) group.end(backUpLosing(9));
     assertThat(failed.refusal().code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
     assertThat(failed.refusal().next()).isEqualTo("backstay backup full log0");
@@ -273,7 +273,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void aMergeLeavesItsEndsAndTheSnapshotsBetween() throws Exception {
+  void aMergeKeepsItsEndsAndTheSnapshotsBetweenThem() throws Exception {
     assertThat(group.completed(merge(0, 3), Merge.Result.class))
         .isEqualTo(new Merge.Result("log0", 0, 3, "a0", 2, 1, 2 << 20, 1 << 20, 1, 1.5));
     assertThat(gids()).containsExactly(0L, 1L, 3L);
@@ -281,7 +281,7 @@ class LoggedRunsTest {
   }
 
   @Test
-  void anArchiveThatIsNotTheVolumesIsRefused() throws Exception {
+  void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
     assertThat(group.refused(new Merge.Input("log0", 0L, 3L, "a7")).code())
         .isEqualTo(RefusalCode.UNKNOWN_SERVER);
@@ -298,13 +298,13 @@ class LoggedRunsTest {
     assertThat(refused.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
     assertThat(refused.holder().map(holder -> holder.workflowId()))
         .isEqualTo(Optional.of("apply/log0"));
-    group.servers.goOn();
+    group.servers.resume();
     group.completed(first, Apply.Result.class);
   }
 
   /** Rule X10: the archive refuses to delete a held point, and the run ends with this refusal. */
   @Test
-  void whatIsHeldEndsTheRun() throws Exception {
+  void aHeldPointFailsTheRun() throws Exception {
     group.servers.refuse(
         (server, command) -> server.equals("a0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.HELD, "gid 1 is held"));

@@ -35,7 +35,7 @@ class MachineBackupsTest {
     group.servers.interrupt((_, _, _) -> group.time.jump(Duration.ofMillis(1)), (_, _, _) -> {});
     assertThat(group.refused(backup).found())
         .startsWith("web-vd")
-        .contains("different moments")
+        .contains("different times")
         .doesNotContain("db-vda");
     assertThat(points("db-vda")).isEqualTo(2);
     assertThat(points("web-vda") + points("web-vdb")).as("repeated").isEqualTo(2 + 2 + 3);

@@ -15,7 +15,7 @@ class ManyVolumesTest {
   void aLongRunContinuesInPartsAndReportsAllVolumes() throws Exception {
     try (TestGroup group = TestGroup.start()) {
       for (int i = 1; i < 300; i++) group.servers.protect("vol" + i, 0);
-      // This is the shortest run: a snapshot of a plain volume is refused at once.
+      // This is the shortest run: a snapshot of a plain volume is refused immediately.
       var all = new ForEachVolume.Input("*", "Snapshot", null);
 
       Refusal refusal = group.refused(all);

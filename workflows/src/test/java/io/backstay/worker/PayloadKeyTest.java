@@ -15,7 +15,7 @@ class PayloadKeyTest {
       RunPayloads.converter().toPayload(new FullBackup.Input("vol0", null, null)).orElseThrow();
 
   @Test
-  void whatIsEncryptedCanBeReadAgainWithTheSameKey() {
+  void anEncryptedPayloadIsDecryptedWithTheSameKey() {
     Payload encrypted = key.encrypt(payload);
     assertThat(encrypted.toString()).contains("binary/encrypted").doesNotContain("vol0");
     assertThat(key.encrypt(payload)).isNotEqualTo(encrypted);
@@ -24,22 +24,22 @@ class PayloadKeyTest {
   }
 
   @Test
-  void anotherKeyIsRefusedByItsName() {
+  void aDifferentKeyIsRefusedByName() {
     PayloadKey other = new PayloadKey(PayloadKey.secretOf(new byte[] {2}));
     assertThatThrownBy(() -> other.decrypt(key.encrypt(payload)))
         .hasMessageContaining("was encrypted with key " + key.id())
-        .hasMessageContaining("this group has key " + other.id());
+        .hasMessageContaining("this group's key is " + other.id());
   }
 
   @Test
-  void changedDataAreRefused() {
+  void modifiedDataIsRefused() {
     Payload encrypted = key.encrypt(payload);
     Payload cut = encrypted.toBuilder().setData(encrypted.getData().substring(0, 5)).build();
-    assertThatThrownBy(() -> key.decrypt(cut)).hasMessageContaining("or is damaged");
+    assertThatThrownBy(() -> key.decrypt(cut)).hasMessageContaining("is damaged or");
   }
 
   @Test
-  void whatIsNotEncryptedIsReadAsItIs() {
+  void anUnencryptedPayloadIsReadUnchanged() {
     assertThat(key.decrypt(payload)).isEqualTo(payload);
   }
 }

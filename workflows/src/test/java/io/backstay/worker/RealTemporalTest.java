@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What only a real Temporal server can prove: its command line, resets, namespaces, outages. */
+/** Tests what needs a real Temporal server: its command line, resets, namespaces and outages. */
 @Slow
 class RealTemporalTest {
   private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
@@ -74,7 +74,7 @@ class RealTemporalTest {
     return said;
   }
 
-  /** Starts a run with the temporal command line and waits for the end. */
+  /** Starts a run with the temporal command line and waits for it to finish. */
   private static Outcome started(String type, String id, String... input) throws Exception {
     List<String> command = new ArrayList<>(List.of("workflow", "start", "--type", type));
     command.addAll(List.of("--task-queue", "backstay", "--workflow-id", id));
@@ -100,7 +100,7 @@ class RealTemporalTest {
 
   /** Rule N10. */
   @Test
-  void nothingBeginsAtATemporalServerThatTheGroupLeaves() throws Exception {
+  void nothingStartsOnATemporalServerThatTheGroupIsLeaving() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "leaving")) {
       group.runs.leave(Instant.now().plusSeconds(600), group.servers);
       assertThatThrownBy(() -> group.runs.start(INPUT))
@@ -116,10 +116,11 @@ class RealTemporalTest {
   void aCheckSaysWhatATemporalServerLacks() {
     Path authority = Path.of("ca.crt");
     try (GroupAtRealTemporal _ = GroupAtRealTemporal.start(temporal, "checked");
-        TemporalCheck its = new TemporalCheck(temporal.access(), "checked", "checked", authority);
+        TemporalCheck check =
+            new TemporalCheck(temporal.access(), "checked", "checked", authority);
         TemporalCheck other = new TemporalCheck(temporal.access(), "checked", "other", authority);
         TemporalCheck none = new TemporalCheck(temporal.access(), "none", "none", authority)) {
-      assertThat(its.run()).hasSize(6).allMatch(TemporalCheck.Finding::isGood);
+      assertThat(check.run()).hasSize(6).allMatch(TemporalCheck.Finding::isGood);
       assertThat(other.run().get(2).found()).contains("belongs to group checked");
       assertThat(none.run()).hasSize(3).last().matches(finding -> !finding.isGood());
     }
@@ -127,7 +128,7 @@ class RealTemporalTest {
 
   /** Rule N10. */
   @Test
-  void theOperatorsOfATemporalServerCannotReadWhatIsEncrypted() throws Exception {
+  void theOperatorsOfATemporalServerCannotReadEncryptedPayloads() throws Exception {
     TemporalAccess access = temporal.access().with(new PayloadKey(PayloadKey.secretOf(KEY)));
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(access, "encrypted");
         GroupAtRealTemporal without = new GroupAtRealTemporal(temporal, "encrypted")) {
@@ -154,7 +155,7 @@ class RealTemporalTest {
                   .stub(asking)
                   .update("answer", Void.class, new Recover.Answer("another", true)))
           .cause()
-          .hasMessageContaining("does not ask that now");
+          .hasMessageContaining("not the recovery's pending question");
       recoveries.refuse(question(recoveries).orElseThrow());
       assertThat(group.await(asking)).isInstanceOf(Outcome.Failed.class);
       assertThat(stored("encrypted", asking)).doesNotContain("log0", "RestoreSource");
@@ -173,7 +174,7 @@ class RealTemporalTest {
     }
   }
 
-  /** What the server has about a run, apart from the id and the search attributes. */
+  /** Everything that the server stores about a run, except the id and the search attributes. */
   private static String stored(String namespace, RunKey run) {
     WorkflowServiceStubs stubs =
         WorkflowServiceStubs.newServiceStubs(temporal.access().stubs().build());
@@ -200,7 +201,9 @@ class RealTemporalTest {
     }
   }
 
-  /** The server remembers the refusal, but that does not answer the repeated request (rule K3). */
+  /**
+   * Rule K3: the server remembers the refusal, but does not use it to answer the repeated request.
+   */
   @Test
   void aFailedRunThatIsResetAfterItsCauseWasRemovedCompletes() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repeated")) {
@@ -209,7 +212,7 @@ class RealTemporalTest {
       group.until(() -> group.servers.operations("s0").size() == 1);
       group.servers.refuseOperations(Refusal.of(RefusalCode.SOURCE_SHORTER, "the disk is gone"));
       assertThat(group.await(first.run())).isInstanceOf(Outcome.Failed.class);
-      group.servers.goOn();
+      group.servers.resume();
       temporal(
           "repeated",
           "workflow",
@@ -225,7 +228,7 @@ class RealTemporalTest {
     }
   }
 
-  /** Otherwise they would execute each other's runs (rule F6). */
+  /** Otherwise two groups would execute each other's runs (rule F6). */
   @Test
   void aNamespaceBelongsToOneGroup() throws Exception {
     try (GroupAtRealTemporal owner = GroupAtRealTemporal.start(temporal, "owned");
@@ -241,9 +244,9 @@ class RealTemporalTest {
     }
   }
 
-  /** Temporal ends a run with a longer summary than it accepts. */
+  /** Temporal terminates a run whose summary exceeds its limit. */
   @Test
-  void aRunForManyNamesEndsInOurWords() throws Exception {
+  void aRunWithManyNamesFailsWithOurOwnMessage() throws Exception {
     String names = "none-" + "of-these-volumes-exists,".repeat(200);
     Outcome.Failed failed =
         (Outcome.Failed)
@@ -258,7 +261,7 @@ class RealTemporalTest {
   /** Temporal's test server loses a cancellation while a child workflow starts (rule S1). */
   @ParameterizedTest
   @CsvSource({"child-runs, 1", "child-starts, 0"})
-  void aCancelOfARunForManyVolumesStopsTheirRuns(String namespace, int operations)
+  void cancellingAMultiVolumeRunStopsItsChildren(String namespace, int operations)
       throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, namespace)) {
       group.servers.holdStill();
@@ -268,7 +271,7 @@ class RealTemporalTest {
       assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
       assertThat(group.servers.operations("s0").values()).doesNotContain(State.RUNNING);
       assertThat(group.servers.isSteady()).isTrue();
-      group.servers.goOn();
+      group.servers.resume();
       assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
     }
   }
@@ -294,7 +297,7 @@ class RealTemporalTest {
 
   @Extra
   @Test
-  void aWorkerWaitsForATemporalThatIsNotThereYet(@TempDir Path own) throws Exception {
+  void aWorkerWaitsForTemporalToStart(@TempDir Path own) throws Exception {
     try (TemporalProcess mine =
         TemporalProcess.start(TemporalProcess.binary().orElseThrow(), own)) {
       mine.kill();
@@ -309,10 +312,10 @@ class RealTemporalTest {
     }
   }
 
-  /** As on a machine with forty threads for two processors; the SDK's own limit is 5 s. */
+  /** As on a host with forty threads on two processors; the SDK's own limit is 5 s. */
   @Extra
   @Test
-  void aTemporalThatTakesLongToAnswerIsWaitedFor() throws Exception {
+  void aSlowTemporalServerIsWaitedFor() throws Exception {
     try (Runs late = Runs.connect(temporal.access(), "shared", "shared", Time.system());
         ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       temporal.signal("STOP");
@@ -343,7 +346,7 @@ class RealTemporalTest {
 
   /** Rule F3: an unregistered search attribute would make the run hang. */
   @Test
-  void withoutSearchAttributesRunsGoOn() throws Exception {
+  void runsWorkWithoutSearchAttributes() throws Exception {
     temporal("full", "operator", "namespace", "create", "-n", "full");
     for (int i = 0; i < 10; i++) { // as many keywords as fit
       temporal(
@@ -358,7 +361,7 @@ class RealTemporalTest {
 
   /** Rule F3, for a refused run that a schedule started. */
   @Test
-  void aRunIsFoundByItsVolumeWhateverItsIdAndItsEnd() throws Exception {
+  void aRunIsFoundByItsVolumeWhateverItsIdAndOutcome() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "refused")) {
       temporal(
           "refused",
@@ -420,7 +423,7 @@ class RealTemporalTest {
 
   /** Rule K4. */
   @Test
-  void whatARunWaitsForIsSeenInTheTemporalCommandLine() throws Exception {
+  void theTemporalCommandLineShowsWhatARunWaitsFor() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "waiting")) {
       group.servers.refuse(
           (server, _) -> server.equals("s0"), Refusal.of(RefusalCode.NO_SPACE, "a0 is full"));

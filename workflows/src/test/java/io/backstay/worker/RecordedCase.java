@@ -21,8 +21,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An outcome. A history is kept for each workflow that can have this outcome. ¶ @param name of the
- * history's file
+ * An outcome. A history is kept for each workflow that can have this outcome.
+ *
+ * @param name the name of the history's file
  */
 record RecordedCase(String name, List<Scenario> scenarios, Play play) {
   @Override
@@ -150,7 +151,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
         isUnderWay(group.status(started))
             && group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));
     group.cancel(scenario.input().workflowId());
-    group.servers.goOn();
+    group.servers.resume();
     group.await(started);
   }
 
@@ -187,7 +188,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
     group.time.jump(Duration.ofMinutes(31));
     group.until(() -> group.status(started).alarm() != null);
     group.servers.park();
-    group.servers.goOn();
+    group.servers.resume();
     group.await(started);
   }
 

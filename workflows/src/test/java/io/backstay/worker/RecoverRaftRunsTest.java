@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two nodes of a dqlite cluster remain, on two machines (rule P22). */
+/** Two nodes of a dqlite cluster remain, on two hosts (rule P22). */
 class RecoverRaftRunsTest {
   /** The entry of the fixture, and the entry with the new members. */
   private static final List<Long> RECOVERED = List.of(1025L, 1025L);
@@ -51,11 +51,11 @@ class RecoverRaftRunsTest {
   }
 
   @Test
-  void theDirectoriesAreExchangedWhenAPersonAgrees() throws Exception {
+  void theDirectoriesAreExchangedWhenAnOperatorApproves() throws Exception {
     Started run = begin();
     Recover.Question question = group.question("lxd");
     assertThat(question.finding()).contains("2 of 3 nodes", "127.0.0.1:19002", "index 1024");
-    assertThat(question.loses()).startsWith("nothing: the old directories stay");
+    assertThat(question.loses()).startsWith("nothing: the old directories are kept");
     assertThat(nodes.ends()).isEqualTo(AS_BEFORE);
     assertThat(recoveries.open()).hasSize(1);
     approve();
@@ -68,7 +68,7 @@ class RecoverRaftRunsTest {
   }
 
   @Test
-  void whoRefusesChangesNothing() throws Exception {
+  void refusingChangesNothing() throws Exception {
     Started run = begin();
     recoveries.refuse(group.question("lxd"));
     assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
@@ -81,7 +81,7 @@ class RecoverRaftRunsTest {
   }
 
   @Test
-  void whoCancelsChangesNothing() throws Exception {
+  void cancellingChangesNothing() throws Exception {
     Started run = begin();
     group.question("lxd");
     group.cancel("recover/lxd");
@@ -89,9 +89,9 @@ class RecoverRaftRunsTest {
     assertUnchanged();
   }
 
-  /** The cluster may have recovered by itself and have newer data. */
+  /** The cluster may have recovered by itself and may have newer data. */
   @Test
-  void ifOneNodeHasRunMeanwhileAllKeepTheirDirectories() throws Exception {
+  void allNodesKeepTheirDirectoriesIfOneHasRunMeanwhile() throws Exception {
     Started run = begin();
     group.question("lxd");
     Files.write(directory.resolve("nodes/two/metadata2"), new byte[32]);
@@ -103,7 +103,7 @@ class RecoverRaftRunsTest {
 
   /** Each call is lost once before its server acts, and once after that. */
   @Test
-  void lostCallsAreRepeated() throws Exception {
+  void lostCallsAreRetried() throws Exception {
     Set<String> lost = ConcurrentHashMap.newKeySet();
     group.servers.interrupt(
         (_, server, command) -> loseOnce(lost, "before " + server + command.getClass()),
@@ -120,7 +120,7 @@ class RecoverRaftRunsTest {
 
   /** Two old nodes that find each other could overwrite the data of a new one. */
   @Test
-  void allOldDirectoriesAreAwayBeforeTheFirstNewOneIsThere() throws Exception {
+  void allOldDirectoriesAreRenamedBeforeTheFirstNewOneIsInstalled() throws Exception {
     Set<List<String>> seen = ConcurrentHashMap.newKeySet();
     group.servers.interrupt(
         (_, _, command) -> {
@@ -133,9 +133,11 @@ class RecoverRaftRunsTest {
     assertThat(seen).hasSize(2).noneMatch(names -> names.contains("two"));
   }
 
-  /** Going back is impossible then, so the run waits until a person removes the obstacle. */
+  /**
+   * Rolling back is impossible at that stage, so the run waits until a person removes the obstacle.
+   */
   @Test
-  void aProgramThatIsStartedTooEarlyIsWaitedFor() throws Exception {
+  void theRunWaitsForAProgramThatWasStartedTooEarly() throws Exception {
     Path early = directory.resolve("nodes/one");
     Set<String> tries = ConcurrentHashMap.newKeySet();
     group.servers.interrupt(
@@ -157,7 +159,7 @@ class RecoverRaftRunsTest {
   }
 
   @Test
-  void aDirectoryThatIsNotThereIsNamed() throws Exception {
+  void aMissingDirectoryIsNamed() throws Exception {
     var wrong = new RecoverRaft.Input("lxd", List.of("n0:/nowhere/global"));
     Outcome outcome = group.end(group.runs.start(wrong));
     assertThat(((Outcome.Failed) outcome).refusal().found()).contains("/nowhere/global");

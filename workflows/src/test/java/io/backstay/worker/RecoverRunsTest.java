@@ -42,7 +42,7 @@ class RecoverRunsTest {
   }
 
   @Test
-  void whereNothingIsWrongNothingIsDone() throws Exception {
+  void nothingIsDoneIfNothingIsWrong() throws Exception {
     int before = group.servers.points("log0").size();
     Recover.Result result = recover("log0");
     assertThat(result.steps()).isEmpty();
@@ -51,7 +51,7 @@ class RecoverRunsTest {
   }
 
   @Test
-  void afterTheLogWasFullAHashBackupBringsProtectionBack() throws Exception {
+  void aHashBackupRestoresProtectionAfterALogOverflow() throws Exception {
     group.servers.giveUpLog("log0", 7, Instant.now());
     Recover.Result result = recover("log0");
     assertThat(result.steps())
@@ -61,9 +61,9 @@ class RecoverRunsTest {
     assertThat(result.gid()).isNotNull();
   }
 
-  /** Such as the hash backup that follows a restore in place. */
+  /** For example the hash backup that follows an in-place restore. */
   @Test
-  void aGapThatAnotherRunHasJustClosedIsNoFailure() throws Exception {
+  void aGapThatAnotherRunHasJustClosedIsNotAFailure() throws Exception {
     group.servers.giveUpLog("log0", 7, Instant.now());
     group.servers.refuse(
         (_, command) -> {
@@ -72,11 +72,11 @@ class RecoverRunsTest {
           if (isBackup) group.servers.beginSession("log0", 1, 0);
           return isBackup;
         },
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "no log is missing at the archive"));
+        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
     assertThat(recover("log0").gid()).as("the proven point").isNotNull();
   }
 
-  /** On a large volume, the hash backup after a restore is still running when the proof begins. */
+  /** On a large volume, the hash backup after a restore is still running when the proof starts. */
   @Test
   void theProofIsRepeatedIfABackupWasStillClosingTheGap() throws Exception {
     group.servers.giveUpLog("log0", 7, Instant.now());
@@ -109,9 +109,11 @@ class RecoverRunsTest {
     assertThat(group.servers.recordAt("c0", "log0").orElseThrow().primary()).isEqualTo("a1");
   }
 
-  /** Nothing is lost before a person agrees (rule P10), and nothing if the person refuses. */
+  /**
+   * Nothing is lost until a person approves (rule P10), and nothing is lost if the person refuses.
+   */
   @Test
-  void aSourceThatIsGoneIsRestoredOnlyWhenAPersonAgrees() throws Exception {
+  void aLostSourceIsRestoredOnlyWhenAnOperatorApproves() throws Exception {
     Started run = recoverLostSource();
     assertThat(group.servers.journal()).noneMatch(call -> call.contains("RestoreSource"));
     recoveries.refuse(question());
@@ -138,19 +140,19 @@ class RecoverRunsTest {
     }
   }
 
-  /** As from Temporal's web UI or its command line. */
+  /** As if sent from Temporal's web UI or command line. */
   @Test
-  void whatIsNoAnswerToTheQuestionIsRefusedAndTheRecoveryStillWaits() throws Exception {
+  void aMismatchedAnswerIsRefusedAndTheRecoveryKeepsWaiting() throws Exception {
     Started run = recoverLostSource();
     String id = question().id();
     assertThat(question().run()).isEqualTo("RestoreSource");
     WorkflowStub stub = group.runs.stub(run.run());
     stub.signal("approve");
-    assertRefused(stub, "an answer is one JSON object", (Object) null);
-    assertRefused(stub, "an answer is one JSON object", Map.of("question", id));
-    assertRefused(stub, "no field 'yes'", Map.of("question", id, "yes", true));
+    assertRefused(stub, "an answer must be one JSON object", (Object) null);
+    assertRefused(stub, "an answer must be one JSON object", Map.of("question", id));
+    assertRefused(stub, "unknown field 'yes'", Map.of("question", id, "yes", true));
     assertRefused(stub, "not valid", "yes");
-    assertRefused(stub, "does not ask that now", new Recover.Answer("another", true));
+    assertRefused(stub, "not the recovery's pending question", new Recover.Answer("another", true));
     assertThat(question().id()).isEqualTo(id);
     recoveries.refuse(question());
     assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);
@@ -163,9 +165,9 @@ class RecoverRunsTest {
         .hasMessageContaining(reason);
   }
 
-  /** Once, the same damaged point was restored again and again. */
+  /** Regression test: the same damaged point was restored repeatedly. */
   @Test
-  void beforeADamagedPointIsRestoredAgainAnotherArchiveHealsIt() throws Exception {
+  void anotherArchiveHealsADamagedPointBeforeTheRestoreIsRetried() throws Exception {
     group.servers.addArchive("a1");
     group.servers.protect(group.servers.recordAt("c0", "log0").orElseThrow().withArchive("a1"));
     group.servers.approve(true);
@@ -182,9 +184,9 @@ class RecoverRunsTest {
     assertThat(group.end(run)).as("it does not help").isInstanceOf(Outcome.Failed.class);
   }
 
-  /** Newer writes may have returned with the disk, and the approval did not include them. */
+  /** Newer writes may have returned with the disk, and the approval did not cover them. */
   @Test
-  void afterAnApprovalTheServersAreAskedAgain() throws Exception {
+  void theServersAreAskedAgainAfterAnApproval() throws Exception {
     Started run = recoverLostSource();
     group.servers.findSource("log0");
     recoveries.approve(question());
@@ -193,7 +195,7 @@ class RecoverRunsTest {
   }
 
   @Test
-  void withoutAnythingToGoOnFromItSaysWhichServerIsNeeded() throws Exception {
+  void aRecoveryWithNoUsableCopySaysWhichServerIsNeeded() throws Exception {
     group.servers.stop("s0");
     Outcome outcome = group.end(group.runs.start(new Recover.Input("log0", "0s")));
     Refusal refusal = ((Outcome.Failed) outcome).refusal();
@@ -201,9 +203,9 @@ class RecoverRunsTest {
     assertThat(refusal.next()).contains("start s0");
   }
 
-  /** Temporal ends a run if its history is too long. */
+  /** Temporal terminates a run if its history is too long. */
   @Test
-  void howeverLongItWaitsItsHistoryStaysShort() throws Exception {
+  void theHistoryStaysShortHoweverLongARecoveryWaits() throws Exception {
     group.servers.stop("s0");
     Started run = group.runs.start(new Recover.Input("log0", "1h"));
     assertThat(group.end(run)).isInstanceOf(Outcome.Failed.class);

@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The run Resize (rules L9, K2). */
+/** The Resize run (rules L9, K2). */
 class ResizeRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -32,7 +32,7 @@ class ResizeRunsTest {
     return List.of("c0", "a0", "s0").stream().map(it -> group.servers.sizeAt(it, "vol0")).toList();
   }
 
-  /** Rule L9: the archive first. */
+  /** Rule L9: the archive is resized first. */
   @Test
   void aVolumeGrowsAtItsArchiveAndThenAtItsStorage() throws Exception {
     assertThat(resize(DEVICE_BYTES))
@@ -45,7 +45,7 @@ class ResizeRunsTest {
   }
 
   @Test
-  void theSizeThatItHasIsASuccessThatChangesNothing() throws Exception {
+  void resizingToTheCurrentSizeSucceedsAndChangesNothing() throws Exception {
     assertThat(resize(VOLUME_BYTES))
         .isEqualTo(new Resize.Result("vol0", VOLUME_BYTES, VOLUME_BYTES));
     assertThat(group.servers.journal())
@@ -54,19 +54,19 @@ class ResizeRunsTest {
   }
 
   @Test
-  void whatCannotBeIsRefusedBeforeAnybodyHearsOfIt() throws Exception {
+  void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
     assertThat(group.refused(new Resize.Input("vol0", VOLUME_BYTES - 4096)).code())
         .isEqualTo(RefusalCode.WOULD_SHRINK);
     Refusal refusal = group.refused(new Resize.Input("vol0", DEVICE_BYTES + 4096));
     assertThat(refusal.code()).isEqualTo(RefusalCode.TOO_SMALL);
-    assertThat(refusal.next()).startsWith("make the device larger first");
+    assertThat(refusal.next()).startsWith("enlarge the device");
     assertThat(sizes()).containsOnly(VOLUME_BYTES);
     assertThat(group.servers.isSteady()).isTrue();
   }
 
-  /** Rule L9: the archive's size is ahead then, which is harmless. */
+  /** Rule L9: the archive then has the larger size, which is harmless. */
   @Test
-  void whatTheStorageRefusesIsCompletedOrTakenBackByTheNextRun() throws Exception {
+  void aResizeThatTheStorageRefusesIsCompletedOrRolledBackByTheNextRun() throws Exception {
     group.servers.refuse(
         (server, command) -> server.equals("s0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.WRONG_STATE, "stopped meanwhile"));
@@ -83,7 +83,7 @@ class ResizeRunsTest {
 
   /** The disk image of a virtual machine, for example. */
   @Test
-  void aVolumeWhoseFileHasGrownFollowsItWithItsNextBackup() throws Exception {
+  void aVolumeGrowsWithItsFileAtTheNextBackup() throws Exception {
     SourceIdentity file = new SourceIdentity("file 7 made at 8", "");
     group.servers.protect(
         group.servers.recordAt("c0", "vol0").orElseThrow().withSource(DEVICE, file));

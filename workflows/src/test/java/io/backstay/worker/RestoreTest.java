@@ -19,7 +19,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The runs Restore and VerifyRestore, which need a hold but no reservation (rules K2, X10). */
+/** The Restore and VerifyRestore runs, which need a hold but no reservation (rules K2, X10). */
 @Slow
 class RestoreTest {
   private final TestGroup group = TestGroup.start();
@@ -38,7 +38,7 @@ class RestoreTest {
   }
 
   @Test
-  void withoutAPointTheNewestIsRestored() throws Exception {
+  void theNewestPointIsRestoredByDefault() throws Exception {
     Restore.Result result = group.completed(to("n0:/x"), Restore.Result.class);
     assertThat(result)
         .isEqualTo(
@@ -60,7 +60,7 @@ class RestoreTest {
   }
 
   @Test
-  void aPointIsHeldBeforeItIsReadAndLetGoAfterwards() throws Exception {
+  void aPointIsHeldBeforeItIsReadAndReleasedAfterwards() throws Exception {
     group.completed(of(0L, null, null), Restore.Result.class);
     List<String> calls =
         group.servers.journal().stream().filter(call -> !call.endsWith("Watch")).toList();
@@ -69,9 +69,9 @@ class RestoreTest {
     assertThat(calls).noneMatch(call -> call.startsWith("c0 "));
   }
 
-  /** It reserved nothing, so only the run itself shows that it has ended (rule K2). */
+  /** The terminated restore reserved nothing, so only its run shows that it has ended (rule K2). */
   @Test
-  void whatATerminatedRestoreLeftIsEndedByTheNextOne() throws Exception {
+  void theNextRestoreCleansUpAfterATerminatedOne() throws Exception {
     group.servers.holdStill();
     Started first = group.runs.start(to("n0:/x"));
     group.until(() -> group.servers.operations("a0").size() == 1);
@@ -80,7 +80,7 @@ class RestoreTest {
     group.until(() -> group.servers.operations("a0").size() == 2);
     assertThat(group.servers.operations("a0").values())
         .containsExactly(State.CANCELLED, State.RUNNING);
-    group.servers.goOn();
+    group.servers.resume();
     group.completed(next, Restore.Result.class);
     assertThat(group.servers.isSteady()).isTrue();
   }
@@ -96,13 +96,13 @@ class RestoreTest {
   }
 
   @Test
-  void aVerificationWithoutAPointTakesTheNewest() throws Exception {
+  void aVerificationUsesTheNewestPointByDefault() throws Exception {
     VerifyRestore.Result result =
         group.completed(new VerifyRestore.Input("vol0", null), VerifyRestore.Result.class);
     assertThat(result.gid()).isEqualTo(1);
   }
 
-  /** Rule M4: as strict as a restore, and it reports the distance to the point. */
+  /** Rule M4: a verification is as strict as a restore, and reports the distance to the point. */
   @Test
   void aVerificationMayNameATime() throws Exception {
     group.servers.protectLogged("log0", 3);
@@ -146,7 +146,7 @@ class RestoreTest {
   }
 
   @Test
-  void aGapThatWasAllowedIsTaken() throws Exception {
+  void anAllowedGapIsAccepted() throws Exception {
     Restore.Input input =
         new Restore.Input(
             "vol0",
@@ -166,7 +166,7 @@ class RestoreTest {
 
   /** Rule M4: nothing was written between the point and the requested time. */
   @Test
-  void aTimeAtWhichTheVolumeIsKnownToBeTheSameIsTaken() throws Exception {
+  void aTimeIsAcceptedIfTheVolumeIsKnownToBeUnchanged() throws Exception {
     group.servers.protectLogged("log0", 4);
     Point second = group.servers.points("log0").get(1);
     Instant quiet = second.time().plus(MemoryServers.QUIET);
@@ -199,7 +199,7 @@ class RestoreTest {
 
   /** One of several archives may have damage that another one does not have. */
   @Test
-  void anArchiveThatIsNotOneOfTheVolumeIsRefused() throws Exception {
+  void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
     Restore.Input from =
         new Restore.Input("vol0", null, null, null, null, "n0:/x", null, null, "a9", null);
     assertThat(group.refused(from).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
@@ -220,19 +220,19 @@ class RestoreTest {
 
   /** Rule K6. */
   @Test
-  void aTargetOnAnUnknownNodeOrOnNoneOfSeveralIsRefused() throws Exception {
+  void aTargetWithAnUnknownOrAmbiguousHostIsRefused() throws Exception {
     assertThat(group.refused(to("/x")).code()).isEqualTo(RefusalCode.BAD_INPUT);
     assertThat(group.refused(to("n7:/x")).found()).isEqualTo("nodes n0, n1");
   }
 
-  /** Rule K6: on other nodes, the storage of that node writes. */
+  /** Rule K6: a target on another host is written by that host's storage. */
   @Test
-  void aTargetOnAnotherNodeIsWrittenByItsStorage() throws Exception {
+  void aTargetOnAnotherHostIsWrittenByItsStorage() throws Exception {
     group.servers.holdStill();
     Started started = group.begin(to("n1:/x"));
     group.until(() -> group.status(started).operation() != null);
     assertThat(group.status(started).plan()).endsWith("from a0 to n1:/x");
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.completed(started, Restore.Result.class).path()).isEqualTo("n1:/x");
   }
 
@@ -259,7 +259,7 @@ class RestoreTest {
   }
 
   @Test
-  void anArchiveProvesThatItHasWhatTheSourceHas() throws Exception {
+  void anArchiveProvesThatItMatchesTheSource() throws Exception {
     VerifySource.Result result =
         group.completed(
             new VerifySource.Input("vol0", null, "100MiB/s"), VerifySource.Result.class);

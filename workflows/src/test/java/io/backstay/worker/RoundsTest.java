@@ -13,7 +13,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * One volume never holds up the others (rule G7). The rounds have the ids that a schedule gives.
+ * One volume never delays the others (rule G7). The rounds have the ids that a schedule would
+ * assign.
  */
 @Slow
 class RoundsTest {
@@ -40,10 +41,18 @@ class RoundsTest {
   }
 
   @Test
-  void aDeadStorageCostsOnlyItsOwnVolumesTheirBackups() throws Exception {
+  void aDeadStorageAffectsOnlyTheBackupsOfItsOwnVolumes() throws Exception {
     group.servers.protect(
-        new ProtectionRecord(
-            1, "away", VolumeKind.PLAIN, 1 << 20, "/dev/x", "s1", List.of("a0"), "a0"));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("away")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(1 << 20)
+            .device("/dev/x")
+            .storage("s1")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build());
     group.servers.stop("s1");
     Started first = round(0, 1);
     group.until(() -> group.status(first).step().endsWith("over: 1 of 2"));
@@ -84,7 +93,7 @@ class RoundsTest {
     group.until(() -> group.status(first).step().endsWith("over: 2 of 3"));
     assertThat(group.runs.open("full-backup/vol1")).isEmpty();
 
-    group.servers.goOn();
+    group.servers.resume();
 
     assertThat(result(first).done()).containsExactly("vol0");
     assertThat(result(first).skipped()).containsExactly("vol1", "vol2");

@@ -67,11 +67,11 @@ class RunHistoryTest {
         RecordedCase.ALL.stream()
             .flatMap(one ->
                 one.scenarios().stream()
-                    .filter(its ->
+                    .filter(scenario ->
                         !RELEASE.isEmpty()
                             || !one.name().equals("cancelled")
-                            || !Scenario.WITH_CHILDREN.contains(its))
-                    .map(its -> Arguments.of(one, its)))
+                            || !Scenario.WITH_CHILDREN.contains(scenario))
+                    .map(scenario -> Arguments.of(one, scenario)))
             .toList();
     return RELEASE.isEmpty() ? Sample.of(all, IN_FIXED_SET) : all;
   }

@@ -40,7 +40,7 @@ class RunsTest {
     assertThat(first.how()).isEqualTo(Started.How.STARTED);
     assertThat(second.how()).isEqualTo(Started.How.ATTACHED);
     assertThat(second.run()).isEqualTo(first.run());
-    group.servers.goOn();
+    group.servers.resume();
     assertThat(group.end(first)).isEqualTo(group.end(second));
   }
 
@@ -57,7 +57,7 @@ class RunsTest {
   }
 
   @Test
-  void aSecondStartWithAnotherInputIsRefused() throws Exception {
+  void aSecondStartWithADifferentInputIsRefused() throws Exception {
     group.servers.holdStill();
     runs.start(INPUT);
     assertThatThrownBy(() -> runs.start(new FullBackup.Input("vol0", "1MiB/s", null)))
@@ -73,20 +73,20 @@ class RunsTest {
 
   /** Rule K2: the holder may have any workflow id; an equal request waits for it. */
   @Test
-  void awaitFollowsTheHolderThatDoesTheSame() throws Exception {
+  void awaitFollowsAHolderWithTheSameInput() throws Exception {
     group.servers.holdStill();
     Started theirs = group.startRaw("FullBackup", "by-the-temporal-cli", "{\"volume\":\"vol0\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
     Started ours = runs.start(INPUT);
     assertThat(runs.await(ours, Duration.ofSeconds(2))).isEmpty();
-    group.servers.goOn();
+    group.servers.resume();
     Outcome outcome = group.end(ours);
     assertThat(outcome).isInstanceOf(Outcome.Completed.class);
     assertThat(outcome.run()).isEqualTo(theirs.run());
   }
 
   @Test
-  void awaitDoesNotFollowAHolderThatDoesSomethingElse() throws Exception {
+  void awaitDoesNotFollowAHolderWithADifferentInput() throws Exception {
     group.servers.holdStill();
     group.startRaw("FullBackup", "other", "{\"volume\":\"vol0\",\"rateLimit\":\"1MiB/s\"}");
     group.until(() -> group.servers.operations("s0").size() == 1);
@@ -96,13 +96,13 @@ class RunsTest {
   }
 
   @Test
-  void anOutcomeThatIsNotThereYetIsEmpty() throws Exception {
+  void theOutcomeIsEmptyUntilTheRunFinishes() throws Exception {
     group.servers.holdStill();
     assertThat(runs.await(runs.start(INPUT), Duration.ofMillis(1))).isEmpty();
   }
 
   @Test
-  void aCancelEndsTheRunAndMayComeTwice() throws Exception {
+  void aCancelEndsTheRunAndIsIdempotent() throws Exception {
     group.servers.holdStill();
     Started started = runs.start(INPUT);
     group.until(() -> group.servers.operations("s0").size() == 1);
@@ -115,7 +115,7 @@ class RunsTest {
   }
 
   @Test
-  void aRunThatIsNotThereIsNotFound() {
+  void anUnknownRunIsNotFound() {
     assertThatThrownBy(() -> runs.describe("full-backup/vol7"))
         .asInstanceOf(type(RefusedException.class))
         .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
@@ -125,7 +125,7 @@ class RunsTest {
   }
 
   @Test
-  void aDescriptionTellsInputStatusAndOutcomeButNoGrant() throws Exception {
+  void aDescriptionShowsInputStatusAndOutcomeButNoGrant() throws Exception {
     group.servers.holdStill();
     Started started = runs.start(restore("n0:/x", Scenario.GRANT));
     group.until(() -> group.status(started).operation() != null);
@@ -135,7 +135,7 @@ class RunsTest {
     assertThat(open.input().toString()).contains("n0:/x").doesNotContain("grant");
     assertThat(open.status()).isPresent();
     assertThat(open.outcome()).isEmpty();
-    group.servers.goOn();
+    group.servers.resume();
     group.end(started);
     RunDescription over = runs.describe("restore/vol0/n0:/x");
     assertThat(over.row().state()).isEqualTo(RunRow.State.COMPLETED);
@@ -170,7 +170,7 @@ class RunsTest {
   }
 
   @Test
-  void temporalBeingAwayIsSaidAtOnce() throws Exception {
+  void anUnreachableTemporalIsReportedImmediately() throws Exception {
     int port;
     try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       port = socket.getLocalPort();

@@ -52,9 +52,12 @@ import java.util.function.Predicate;
  * @param undone whether the group is as before the run
  */
 record Scenario(
-    String name, RunInput input, Predicate<MemoryServers> done, Predicate<MemoryServers> undone) {
+    String name,
+    RunInput<?> input,
+    Predicate<MemoryServers> done,
+    Predicate<MemoryServers> undone) {
 
-  /** No test here checks its signature. */
+  /** No test here checks this grant's signature. */
   static final String GRANT =
       Grants.encode(
           new Signed(Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
@@ -71,7 +74,7 @@ record Scenario(
           "logged-backup",
           new FullBackup.Input("log0", null, null),
           servers -> servers.points("log0").size() >= 5,
-          // The image may exist while its log is still on its way.
+          // The image may exist while its log is still in transit.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario RESTORE =
@@ -138,7 +141,7 @@ record Scenario(
               !servers.isProtected("vol0")
                   && !servers.isAt("s0", "vol0")
                   && !servers.isAt("a0", "vol0"),
-          // Deleted data remain deleted. The record is deleted last, so the next run completes the
+          // Deleted data remains deleted. The record is deleted last, so the next run completes the
           // work.
           servers -> servers.isProtected("vol0"));
 
@@ -150,7 +153,7 @@ record Scenario(
               servers.isProtected("gone")
                   && servers.isAt("s0", "gone")
                   && servers.isAt("a0", "gone"),
-          // It may be back in part; the next run completes the work.
+          // The volume may be partly recovered; the next run completes the work.
           _ -> true);
 
   static final Scenario DELETE_POINT =
@@ -184,7 +187,7 @@ record Scenario(
           "snapshot",
           new Snapshot.Input("log0", "before-upgrade", null, null),
           servers -> servers.points("log0").size() >= 5,
-          // A snapshot that was already taken may be on its way.
+          // A snapshot that was already taken may be in transit.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario APPLY =
@@ -213,7 +216,7 @@ record Scenario(
           "replicate",
           new Replicate.Input("log0", "a1", null, null, null),
           servers -> servers.isAt("a1", "log0"),
-          // The other archive may know the volume; the next run continues there.
+          // The other archive may know the volume; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario SYNCHRONIZE =
@@ -223,7 +226,7 @@ record Scenario(
           servers ->
               servers.recordAt("s0", "log0").orElseThrow().archives().contains("a1")
                   && servers.points("log0").size() >= 5,
-          // The other archive may know the volume and get its log; the next run continues there.
+          // The other archive may know the volume and get its log; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario CHANGE_PRIMARY =
@@ -231,7 +234,7 @@ record Scenario(
           "change-primary",
           new ChangePrimary.Input("log0", "a1", null),
           servers -> servers.recordAt("s0", "log0").orElseThrow().primary().equals("a1"),
-          // The catalog may have the new record; the next run continues there.
+          // The catalog may have the new record; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario CHANGE_STANDBY =
@@ -241,7 +244,7 @@ record Scenario(
           servers ->
               servers.isAt("s1", "log0")
                   && servers.recordAt("s0", "log0").orElseThrow().storages().contains("s1"),
-          // The other storage may know the volume; the next run continues there.
+          // The other storage may know the volume; the next run resumes from there.
           servers -> servers.points("log0").size() == 4);
 
   static final Scenario SWITCH_TARGET =
@@ -266,7 +269,7 @@ record Scenario(
           "drain",
           new Drain.Input("a0", "a1", null),
           servers -> hasLeft(servers, "vol0") && hasLeft(servers, "log0"),
-          // Completed steps remain, and the next run continues after them.
+          // Completed steps remain, and the next run resumes after them.
           servers -> servers.isAt("a0", "vol0") && servers.isAt("a0", "log0"));
 
   static final Scenario DRAIN_VOLUME =
@@ -284,7 +287,7 @@ record Scenario(
           servers -> servers.points("log0").size() >= 5,
           servers -> servers.points("log0").size() >= 4);
 
-  /** Nobody uses a0 any more, which keeps its copy. */
+  /** a0 is no longer used, but keeps its copy. */
   private static boolean hasLeft(MemoryServers servers, String volume) {
     return List.of("c0", "s0", "a1").stream()
             .allMatch(
@@ -311,7 +314,7 @@ record Scenario(
 
   static final Path RAFT_NODES = Path.of(System.getProperty("java.io.tmpdir"), "backstay-recorded");
 
-  /** Two directories of this machine; a person has to approve it. */
+  /** Two directories on this host; a person has to approve the recovery. */
   static final Scenario RECOVER_RAFT =
       new Scenario(
           "recover-raft",

@@ -30,13 +30,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** By rule S2, with a real Temporal server: the test server has no schedules. */
+/** Rule S2, with a real Temporal server: the test server has no schedules. */
 @Slow
 class ScheduledRunsTest {
-  /** This workflow exists on every Temporal server. */
+  /** This namespace exists on every Temporal server. */
   private static final String GROUP = "default";
 
-  /** A zone without clock changes, which would move the local times of the next runs. */
+  /** A zone without daylight saving time, which would shift the local times of the next runs. */
   private static final ZoneId TOKYO = ZoneId.of("Asia/Tokyo");
 
   @TempDir private Path directory;
@@ -92,7 +92,7 @@ class ScheduledRunsTest {
   }
 
   @Test
-  void runsBeginInTheirWindowAlone() throws Exception {
+  void runsStartOnlyInTheirWindow() throws Exception {
     schedule("night", new When.Every(Duration.ofHours(2), window("22:00", "06:00")));
     schedule("noon", new When.Every(Duration.ofMinutes(20), window("11:30", "12:40")));
     assertThat(next("night")).hasSize(4).allMatch(window("22:00", "06:00").get()::contains);
@@ -104,10 +104,18 @@ class ScheduledRunsTest {
 
   /** Rule G7. The first round never ends, because it waits for s1. */
   @Test
-  void aVolumeThatWaitsDoesNotStopItsSchedule() throws Exception {
+  void aWaitingVolumeDoesNotStopItsSchedule() throws Exception {
     group.servers.protect(
-        new ProtectionRecord(
-            1, "away", VolumeKind.PLAIN, 1 << 20, "/dev/x", "s1", List.of("a0"), "a0"));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("away")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(1 << 20)
+            .device("/dev/x")
+            .storage("s1")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build());
     group.servers.stop("s1");
     group.startWorker();
     group.until(() -> group.worker().trouble().isEmpty());
@@ -123,10 +131,10 @@ class ScheduledRunsTest {
     assertThat(group.runs.under("full-backup/away", 10)).hasSize(1);
   }
 
-  /** The answer also has its outcome, and the time of the next run. */
+  /** The answer also includes the run's outcome and the time of the next run. */
   @Extra
   @Test
-  void afterAnOutageOneMissedRunIsMadeUp() throws Exception {
+  void oneMissedRunIsCaughtUpAfterAnOutage() throws Exception {
     group.startWorker();
     group.until(() -> group.worker().trouble().isEmpty());
     schedule("often", new When.Every(Duration.ofSeconds(3)));

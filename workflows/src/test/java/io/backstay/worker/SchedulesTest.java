@@ -60,8 +60,8 @@ class SchedulesTest {
   }
 
   /**
-   * By rule S1 and rule P14, the catalog has the schedules. A pause in the web UI is permanent, and
-   * after Temporal loses its database, all schedules are created again.
+   * Rule S1 and rule P14: the catalog stores the schedules. A pause in the web UI is permanent, and
+   * all schedules are recreated after Temporal loses its database.
    */
   @Extra
   @Test
@@ -119,10 +119,11 @@ class SchedulesTest {
   }
 
   /**
-   * People may change, delete and create schedules in Temporal, but the catalog's version is valid.
+   * People may change, delete and create schedules in Temporal, but the catalog's version is
+   * authoritative.
    */
   @Test
-  void whatSomebodyChangesInTemporalIsUndone() throws Exception {
+  void changesMadeInTemporalAreReverted() throws Exception {
     Optional<Path> binary = TemporalProcess.binary();
     assumeTrue(binary.isPresent(), "no Temporal server");
     try (TemporalProcess temporal = TemporalProcess.start(binary.get(), directory);
@@ -147,7 +148,7 @@ class SchedulesTest {
       for (String name : List.of("offsite", "window"))
         assertThat(described(group).get(name).getSchedule())
             .isEqualTo(made.get(name).getSchedule());
-      assertThatThrownBy(() -> schedules.requireFree("own")).hasMessageContaining("did not make");
+      assertThatThrownBy(() -> schedules.requireFree("own")).hasMessageContaining("did not create");
 
       temporal.command(GROUP, edit("update", "offsite"));
       catalog.remove("offsite");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The run SetVolume (rules M3, K2). */
+/** The SetVolume run (rules M3, K2). */
 class SetVolumeRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -48,7 +48,7 @@ class SetVolumeRunsTest {
   }
 
   @Test
-  void whatIsNamedChangesAtCatalogAndStorageAndTheRestStays() throws Exception {
+  void onlyTheNamedSettingsChangeAtCatalogAndStorage() throws Exception {
     ProtectionRecord before = atTheStorage();
     SetVolume.Result result =
         set(
@@ -85,7 +85,7 @@ class SetVolumeRunsTest {
   }
 
   @Test
-  void whatIsSoAlreadyIsASuccessThatChangesNothing() throws Exception {
+  void anUnchangedSettingSucceedsAndChangesNothing() throws Exception {
     assertThat(set(proxies("p0"))).isEqualTo(new SetVolume.Result("log0", 1, List.of()));
     assertThat(group.servers.journal())
         .noneMatch(call -> call.endsWith(" Start") || call.endsWith(" WriteProtection"));
@@ -93,7 +93,7 @@ class SetVolumeRunsTest {
   }
 
   @Test
-  void whatCannotBeIsRefusedBeforeAnybodyHearsOfIt() throws Exception {
+  void anImpossibleRequestIsRefusedBeforeAnyServerIsNotified() throws Exception {
     Refusal unknown = group.refused(proxies("p9"));
     assertThat(unknown.code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
     assertThat(unknown.found()).isEqualTo("p0");
@@ -107,9 +107,9 @@ class SetVolumeRunsTest {
     assertThat(group.servers.isSteady()).isTrue();
   }
 
-  /** Rule M3: the catalog is ahead then, which is harmless. */
+  /** Rule M3: the catalog is then ahead of the storage, which is harmless. */
   @Test
-  void whatTheStorageRefusesIsCompletedByTheNextRun() throws Exception {
+  void aChangeThatTheStorageRefusesIsCompletedByTheNextRun() throws Exception {
     group.servers.refuse(
         (server, command) -> server.equals("s0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.WRONG_STATE, "another state"));

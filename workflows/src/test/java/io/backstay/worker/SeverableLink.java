@@ -27,7 +27,7 @@ final class SeverableLink implements ClientInterceptor {
     try {
       call.cancel("the worker died", null);
     } catch (IllegalStateException e) {
-      // It has ended, or had not begun.
+      // The call has already ended, or had not started.
     }
   }
 

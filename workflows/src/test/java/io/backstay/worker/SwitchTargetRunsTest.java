@@ -16,7 +16,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The runs ChangeStandby and SwitchTarget (rule R8). */
+/** The ChangeStandby and SwitchTarget runs (rule R8). */
 class SwitchTargetRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -62,7 +62,7 @@ class SwitchTargetRunsTest {
   }
 
   @Test
-  void aStandbyThatRefusesTheVolumeIsNotNamed() throws Exception {
+  void aStandbyThatRefusesTheVolumeIsNotRecorded() throws Exception {
     group.servers.refuse(
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.AddVolume,
@@ -74,7 +74,7 @@ class SwitchTargetRunsTest {
   }
 
   @Test
-  void aStandbyThatIsGoneForGoodIsForgotten() throws Exception {
+  void aPermanentlyLostStandbyIsForgotten() throws Exception {
     add();
     group.servers.stop("s1");
     group.completed(removal(true), ChangeStandby.Result.class);
@@ -95,7 +95,7 @@ class SwitchTargetRunsTest {
   }
 
   @Test
-  void otherDataAreRefusedUntilSomebodyAcceptsThem() throws Exception {
+  void differingDataIsRefusedUntilTheDifferenceIsAccepted() throws Exception {
     add();
     group.servers.makeDifferent("s1");
     Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
@@ -106,7 +106,7 @@ class SwitchTargetRunsTest {
   }
 
   @Test
-  void theOldTargetMayBeDownIfSomebodyAcceptsThat() throws Exception {
+  void theOldTargetMayBeDownIfThatIsAccepted() throws Exception {
     add();
     group.servers.stop("s0");
     Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
@@ -114,9 +114,9 @@ class SwitchTargetRunsTest {
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
 
-  /** The standby refuses to send: no switch to it is planned any more. */
+  /** The standby refuses to send, because the switch to it is no longer planned. */
   @Test
-  void afterAFailureAllIsAsBefore() throws Exception {
+  void aFailureRollsEverythingBack() throws Exception {
     add();
     group.servers.refuse(
         (_, command) ->
@@ -130,12 +130,12 @@ class SwitchTargetRunsTest {
 
   /** A switch that was terminated before the standby became the target. */
   @Test
-  void whatAnEarlierRunSentIsNotSentAgain() throws Exception {
+  void dataSentByAnEarlierRunIsNotResent() throws Exception {
     add();
     group.servers.refuse(
         (_, command) ->
             command instanceof Command.Start start && start.work() instanceof Work.Backup,
-        Refusal.of(RefusalCode.LOG_UNBROKEN, "no log is missing at the archive"));
+        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
     assertThat(change("s1", false).gid()).isNull();
     assertThat(record("c0").storage()).isEqualTo("s1");
   }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The run Synchronize (rule R5). */
+/** The Synchronize run (rule R5). */
 @Slow
 class SynchronizeRunsTest {
   private final TestGroup group = TestGroup.start();
@@ -37,7 +37,7 @@ class SynchronizeRunsTest {
   }
 
   @Test
-  void theLogLeadsToTheOtherArchiveUntilThatIsStopped() throws Exception {
+  void theLogGoesToTheOtherArchiveUntilSynchronizationIsStopped() throws Exception {
     Synchronize.Result begun = synchronize(null);
     assertThat(begun.synchronous()).isTrue();
     assertThat(record("s0").archives()).containsExactly("a0", "a1");
@@ -54,7 +54,7 @@ class SynchronizeRunsTest {
   void thePrimaryArchiveAndPlainVolumesAreRefusedBeforeAnythingIsSent() throws Exception {
     Refusal primary = group.refused(new Synchronize.Input("log0", "a0", true, null));
     assertThat(primary.code()).isEqualTo(RefusalCode.BAD_INPUT);
-    assertThat(primary.next()).contains("another archive");
+    assertThat(primary.next()).contains("a different archive");
     Refusal plain = group.refused(new Synchronize.Input("vol0", "a1", null, null));
     assertThat(plain.code()).isEqualTo(RefusalCode.NEEDS_LOG);
     assertThat(record("s0").copies()).isEqualTo(List.of("a0"));

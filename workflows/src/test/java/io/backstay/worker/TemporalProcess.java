@@ -28,7 +28,7 @@ final class TemporalProcess implements AutoCloseable {
   private static final int PORT_MIN = 61_000;
   private static final int PORTS = 4500;
 
-  /** Test processes that run at the same time begin at different ports. */
+  /** Concurrent test processes start at different ports. */
   private static final AtomicLong NEXT_PORT = new AtomicLong(ProcessHandle.current().pid() * 97);
 
   private final Path binary;
@@ -75,7 +75,7 @@ final class TemporalProcess implements AutoCloseable {
     }
   }
 
-  /** Creates a state file with namespace "old" at the place where {@link #start} will open it. */
+  /** Creates a state file with namespace "old" where {@link #start} will open it. */
   static void makeStateOfDevelopmentServer(Path binary, Path directory) throws Exception {
     String port = Integer.toString(freePort());
     Process server =
@@ -108,7 +108,7 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   /**
-   * @param member whose certificate {@link #admit} created
+   * @param member a member whose certificate {@link #admit} created
    */
   TemporalAccess access(String member) {
     return new TemporalAccess(
@@ -161,7 +161,7 @@ final class TemporalProcess implements AutoCloseable {
   private void configure() throws IOException {
     admit("operator", Role.OPERATOR);
     admit("temporal", Role.OPERATOR, TemporalAccess.SERVER_NAME);
-    TemporalAccess.Member its = access("temporal").member().orElseThrow();
+    TemporalAccess.Member member = access("temporal").member().orElseThrow();
     Map<String, String> settings =
         Map.of(
             "state", directory.resolve("temporal.db").toString(),
@@ -169,9 +169,9 @@ final class TemporalProcess implements AutoCloseable {
             "ui", uiUrl(),
             "address", access().address(),
             "name", TemporalAccess.SERVER_NAME,
-            "authority", its.authority().toString(),
-            "certificate", its.certificate().toString(),
-            "key", its.key().toString(),
+            "authority", member.authority().toString(),
+            "certificate", member.certificate().toString(),
+            "key", member.key().toString(),
             "members", members().toString());
     Files.write(directory.resolve("temporal.json"), Cbor.json().writeValueAsBytes(settings));
   }

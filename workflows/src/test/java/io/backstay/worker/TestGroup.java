@@ -110,7 +110,7 @@ final class TestGroup implements AutoCloseable {
     return worker;
   }
 
-  Started begin(RunInput input) throws UnreachableException, RefusedException {
+  Started begin(RunInput<?> input) throws UnreachableException, RefusedException {
     if (input instanceof Replicate.Input replicate) servers.addArchive(replicate.to());
     if (input instanceof Heal.Input heal) servers.addArchive(heal.from());
     if (input instanceof Synchronize.Input sync) servers.addArchive(sync.archive());
@@ -145,8 +145,8 @@ final class TestGroup implements AutoCloseable {
   }
 
   /**
-   * Starts a run as {@code temporal workflow start --type --workflow-id --input} does. The input
-   * says only that it is JSON.
+   * Starts a run as {@code temporal workflow start --type --workflow-id --input} does. The input's
+   * metadata says only that it is JSON.
    *
    * @param json null for no input
    */
@@ -176,14 +176,15 @@ final class TestGroup implements AutoCloseable {
   }
 
   /** Starts a run that must be refused, and returns the reason. */
-  Refusal refused(RunInput input) throws UnreachableException, RefusedException {
+  Refusal refused(RunInput<?> input) throws UnreachableException, RefusedException {
     Outcome outcome = run(input);
     if (outcome instanceof Outcome.Failed failed) return failed.refusal();
     throw new AssertionError("not refused: " + outcome);
   }
 
   /** Starts a run that must succeed, and returns its result. */
-  <T> T completed(RunInput input, Class<T> result) throws UnreachableException, RefusedException {
+  <T> T completed(RunInput<?> input, Class<T> result)
+      throws UnreachableException, RefusedException {
     return completed(begin(input), result);
   }
 
@@ -225,8 +226,8 @@ final class TestGroup implements AutoCloseable {
     }
   }
 
-  /** Starts a run and waits for its end. Delays between attempts are skipped. */
-  Outcome run(RunInput input) throws UnreachableException, RefusedException {
+  /** Starts a run and waits for it to finish. Delays between attempts are skipped. */
+  Outcome run(RunInput<?> input) throws UnreachableException, RefusedException {
     return end(begin(input));
   }
 
@@ -242,7 +243,7 @@ final class TestGroup implements AutoCloseable {
     return await(started);
   }
 
-  /** Sends progress news to the run, as its activities do. */
+  /** Sends a progress update to the run, as its activities do. */
   void tell(Started started, StepNews news) {
     client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", news);
   }

@@ -9,20 +9,20 @@ import io.backstay.workflow.Undelete;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
-/** An archive that cannot answer is no proof that a cleared volume is gone (rules U13 and K4). */
+/** An unreachable archive does not prove that a cleared volume is gone (rules U13 and K4). */
 class UndeleteRunsTest {
   private static final Undelete.Input INPUT = new Undelete.Input("gone", null);
 
   @AutoClose private final TestGroup group = TestGroup.start();
 
   @Test
-  void anArchiveThatIsAwayIsWaitedFor() throws Exception {
+  void aRunWaitsForAnUnreachableArchive() throws Exception {
     group.servers.stop("a0");
     assertWaitsUntil(() -> group.servers.restart("a0"));
   }
 
   @Test
-  void anArchiveThatIsStartingIsWaitedFor() throws Exception {
+  void aRunWaitsForAnArchiveThatIsStarting() throws Exception {
     group.servers.refuse(
         (_, command) -> command instanceof Command.FindRecord,
         Refusal.of(RefusalCode.STARTING, "a0 is starting"));

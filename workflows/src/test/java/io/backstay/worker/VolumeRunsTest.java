@@ -16,7 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The runs AddVolume, ClearVolume and DeletePoint (rules K2, K5, L10). */
+/** The AddVolume, ClearVolume and DeletePoint runs (rules K2, K5, L10). */
 class VolumeRunsTest {
   private final TestGroup group = TestGroup.start();
 
@@ -49,7 +49,7 @@ class VolumeRunsTest {
   }
 
   @Test
-  void aSourceThatIsNotThereIsRefused() throws Exception {
+  void aMissingSourceIsRefused() throws Exception {
     Refusal refusal = group.refused(add("vol1", "n0:/dev/nothing"));
     assertThat(refusal.code()).isEqualTo(RefusalCode.NOT_FOUND);
     assertThat(group.servers.isProtected("vol1")).isFalse();
@@ -57,28 +57,28 @@ class VolumeRunsTest {
   }
 
   @Test
-  void amongSeveralStoragesOneMustBeNamed() throws Exception {
+  void aStorageMustBeNamedIfThereAreSeveral() throws Exception {
     Refusal refusal = group.refused(add("vol1", MemoryServers.DEVICE));
     assertThat(refusal.code()).isEqualTo(RefusalCode.BAD_INPUT);
     assertThat(refusal.found()).isEqualTo("s0, s1");
   }
 
   @Test
-  void aVolumeThatIsThereIsNotAddedAgain() throws Exception {
+  void anExistingVolumeIsNotAddedAgain() throws Exception {
     assertThat(group.refused(add("vol0", "n0:" + MemoryServers.DEVICE)).code())
         .isEqualTo(RefusalCode.ALREADY_EXISTS);
     assertThat(group.servers.points("vol0")).hasSize(2);
   }
 
   @Test
-  void aVolumeThatIsHalfRegisteredIsCompleted() throws Exception {
+  void aHalfRegisteredVolumeIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
     group.completed(add("vol1", "n0:" + MemoryServers.DEVICE), AddVolume.Result.class);
     assertThat(group.servers.isAt("a0", "vol1")).isTrue();
   }
 
   @Test
-  void whatTheArchiveRefusesIsUndoneAtTheStorageAndTheCatalog() throws Exception {
+  void aRefusalByTheArchiveRollsBackTheStorageAndTheCatalog() throws Exception {
     group.servers.refuse(
         (server, command) -> server.equals("a0") && command instanceof Command.Start,
         Refusal.of(RefusalCode.WRONG_STATE, "another vol1 is here"));
@@ -125,9 +125,11 @@ class VolumeRunsTest {
     assertThat(group.servers.isSteady()).isTrue();
   }
 
-  /** Rule U3: it is shown how to approve it, and others can use the volume meanwhile. */
+  /**
+   * Rule U3: the run shows how to approve it, and other runs can use the volume in the meantime.
+   */
   @Test
-  void whatDestroysWaitsUntilAnOperatorApprovesIt() throws Exception {
+  void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
     Started run = group.begin(new ClearVolume.Input("vol0"));
     awaitQuestion(run);
@@ -177,7 +179,7 @@ class VolumeRunsTest {
   }
 
   @Test
-  void aPointIsDeletedButNeverTheNewest() throws Exception {
+  void aPointCanBeDeletedUnlessItIsTheNewest() throws Exception {
     DeletePoint.Result result =
         group.completed(new DeletePoint.Input("vol0", 0L), DeletePoint.Result.class);
     assertThat(result.gid()).isZero();

@@ -34,7 +34,7 @@ class RunInputTest {
       Grants.encode(
           new Signed(Bytes.of(new byte[] {1}), Bytes.of(new byte[] {2}), Bytes.of(new byte[] {3})));
 
-  private static <T extends RunInput> T read(String json, Class<T> type) throws IOException {
+  private static <T extends RunInput<?>> T read(String json, Class<T> type) throws IOException {
     return RunPayloads.read(json.getBytes(UTF_8), type);
   }
 
@@ -66,7 +66,7 @@ class RunInputTest {
 
   /** The web UI shows the data of every payload of runs and activities. */
   @Test
-  void aGrantIsNotAmongWhatTheWebUiShows() {
+  void theWebUiDoesNotShowTheGrant() {
     Retain.Input input = new Retain.Input("vol0", null, GRANT);
     Work work = new Work.Retain(Grants.decode(GRANT));
     for (Object value : List.of(input, work)) {
@@ -83,7 +83,7 @@ class RunInputTest {
   }
 
   @Test
-  void aRefusalHasNoStackBelowItsReason() {
+  void aRefusalHasNoStackTrace() {
     Failure failure =
         RunPayloads.converter()
             .exceptionToFailure(RefusalFailure.of(Refusal.of(RefusalCode.HELD, "it is held")));
@@ -107,7 +107,7 @@ class RunInputTest {
         "{\"volume\":",
         ""
       })
-  void whatIsNotAnInputIsRefused(String json) {
+  void anInvalidInputIsRefused(String json) {
     assertThatThrownBy(() -> read(json, FullBackup.Input.class)).isInstanceOf(IOException.class);
   }
 
@@ -128,12 +128,12 @@ class RunInputTest {
         "{\"volume\":\"vol0\",\"to\":\"/x\",\"at\":\"2026-11-21T08:00:00Z\",\"maxGap\":\"-1h\"}",
         "{\"volume\":\"vol0\",\"to\":\"/x\",\"grant\":\"zzz\"}"
       })
-  void whatIsNotARestoreIsRefused(String json) {
+  void anInvalidRestoreIsRefused(String json) {
     assertThatThrownBy(() -> read(json, Restore.Input.class)).isInstanceOf(IOException.class);
   }
 
   @Test
-  void aSnapshotIsAwaitedUnlessSomebodySaysOtherwise() throws IOException {
+  void aSnapshotIsAwaitedByDefault() throws IOException {
     Snapshot.Input shortest = read("{\"volume\":\"log0\"}", Snapshot.Input.class);
     assertThat(shortest).isEqualTo(new Snapshot.Input("log0", null, true, null));
     assertThat(shortest.workflowId()).isEqualTo("snapshot/log0");
@@ -150,7 +150,7 @@ class RunInputTest {
         "{\"volume\":\"log0\",\"await\":\"no\"}",
         "{\"volume\":\"log0\",\"request\":\"a/b\"}"
       })
-  void whatIsNotASnapshotIsRefused(String json) {
+  void anInvalidSnapshotIsRefused(String json) {
     assertThatThrownBy(() -> read(json, Snapshot.Input.class)).isInstanceOf(IOException.class);
   }
 
@@ -164,7 +164,7 @@ class RunInputTest {
         "{\"volume\":\"log0\",\"gid\":1,\"archive\":\"a/0\"}",
         "{\"volume\":\"log0\",\"gid\":1,\"grant\":\"zzz\"}"
       })
-  void whatIsNotAnApplyIsRefused(String json) {
+  void anInvalidApplyIsRefused(String json) {
     assertThatThrownBy(() -> read(json, Apply.Input.class)).isInstanceOf(IOException.class);
   }
 
@@ -175,7 +175,7 @@ class RunInputTest {
         "{\"volume\":\"log0\",\"fromGid\":3,\"toGid\":3}",
         "{\"volume\":\"log0\",\"fromGid\":-1,\"toGid\":3}"
       })
-  void whatIsNotAMergeIsRefused(String json) {
+  void anInvalidMergeIsRefused(String json) {
     assertThatThrownBy(() -> read(json, Merge.Input.class)).isInstanceOf(IOException.class);
   }
 
@@ -186,13 +186,15 @@ class RunInputTest {
   }
 
   @Test
-  void theReasonNamesTheFieldAndWhatThereIs() {
+  void theReasonNamesTheFieldAndTheValidChoices() {
     assertThatThrownBy(() -> read("{\"volume\":\"v\",\"mode\":1}", FullBackup.Input.class))
         .satisfies(e ->
             assertThat(RunPayloads.reason(e))
-                .isEqualTo("there is no field 'mode'; there are archive, rateLimit, volume"));
+                .isEqualTo(
+                    "unknown field 'mode'; the valid fields are archive, rateLimit, volume"));
     assertThatThrownBy(() -> read("{\"volume\":\"v/w\"}", FullBackup.Input.class))
-        .satisfies(e -> assertThat(RunPayloads.reason(e)).contains("'v/w' is not a volume name"));
+        .satisfies(
+            e -> assertThat(RunPayloads.reason(e)).contains("'v/w' is not a valid volume name"));
     assertThatThrownBy(() -> read("{\"volume\":7}", FullBackup.Input.class))
         .satisfies(
             e -> assertThat(RunPayloads.reason(e)).startsWith("field 'volume' must be text"));
@@ -210,7 +212,7 @@ class RunInputTest {
         .isNotEqualTo(new FullBackup.Input("vol0", null, null).inputHash());
   }
 
-  /** Runs of older releases are compared with it. */
+  /** Runs of older releases are compared by this hash. */
   @Test
   void theHashOfAnInputNeverChanges() {
     assertThat(new ClearVolume.Input("vol0").inputHash())
@@ -225,27 +227,27 @@ class RunInputTest {
     "1g,1000000000",
     "5 KiB/s,5120"
   })
-  void aRateIsWrittenInSeveralWays(String text, long bytes) {
+  void aRateCanBeWrittenInSeveralWays(String text, long bytes) {
     assertThat(Rate.bytesPerSecond(text)).isEqualTo(bytes);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"0", "", "-5", "1.5MiB/s", "fast", "999999999999999T"})
-  void whatIsNotARateIsRefused(String text) {
+  void anInvalidRateIsRefused(String text) {
     assertThatThrownBy(() -> Rate.bytesPerSecond(text))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("is not a rate limit");
+        .hasMessageContaining("is not a valid rate limit");
   }
 
   @Test
-  void aDurationIsWrittenInSeveralWays() {
+  void aDurationCanBeWrittenInSeveralWays() {
     Map.of("90s", 90, "15m", 900, "1h30m", 5400, "1d", 86400, "1d2h", 93600, "PT1H", 3600)
         .forEach((text, s) -> assertThat(Span.parse(text)).isEqualTo(Duration.ofSeconds(s)));
-    assertThatThrownBy(() -> Span.parse("soon")).hasMessageContaining("is not a duration");
+    assertThatThrownBy(() -> Span.parse("soon")).hasMessageContaining("is not a valid duration");
   }
 
   @Test
-  void aPlaceMayNameItsNode() {
+  void aPlaceMayNameItsHost() {
     assertThat(Place.parse("device", "/dev/vg/lv"))
         .isEqualTo(new Place(Optional.empty(), "/dev/vg/lv"));
     assertThat(Place.parse("device", "/a:/b").path()).isEqualTo("/a:/b");
@@ -254,13 +256,13 @@ class RunInputTest {
   }
 
   @Test
-  void anAddVolumeNeedsAKindThatThereIs() throws IOException {
+  void anAddVolumeNeedsAValidKind() throws IOException {
     String json = "{\"volume\":\"vol0\",\"kind\":\"plain\",\"device\":\"n0:/dev/sdb\"}";
     assertThat(read(json, AddVolume.Input.class).kind()).isEqualTo(VolumeKind.PLAIN);
     assertThatThrownBy(() -> read(json.replace("plain", "round"), AddVolume.Input.class))
         .isInstanceOf(IOException.class);
     assertThatThrownBy(() -> read("{\"volume\":\"v\",\"device\":\"/x\"}", AddVolume.Input.class))
-        .satisfies(e -> assertThat(RunPayloads.reason(e)).contains("no kind was given"));
+        .satisfies(e -> assertThat(RunPayloads.reason(e)).contains("'kind' is missing"));
   }
 
   private static final String LOGGED = "{\"volume\":\"v\",\"kind\":\"logged\",\"sizeBytes\":4096";
@@ -296,7 +298,7 @@ class RunInputTest {
         "\"archives\":[\"a0\",\"a0\"]",
         "\"proxies\":[\"../p\"]"
       })
-  void whatIsNoWayForALogIsRefused(String fields) {
+  void invalidLogShippingSettingsAreRefused(String fields) {
     assertThatThrownBy(() -> read(LOGGED + "," + fields + "}", AddVolume.Input.class))
         .isInstanceOf(IOException.class);
   }
@@ -306,6 +308,6 @@ class RunInputTest {
     String plain = "{\"volume\":\"v\",\"kind\":\"plain\",\"device\":\"/x\",";
     assertThatThrownBy(() -> read(plain + "\"proxies\":[\"p0\"]}", AddVolume.Input.class))
         .satisfies(
-            e -> assertThat(RunPayloads.reason(e)).contains("a plain volume needs a device"));
+            e -> assertThat(RunPayloads.reason(e)).contains("a plain volume requires a device"));
   }
 }

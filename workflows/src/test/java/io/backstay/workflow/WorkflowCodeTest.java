@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Workflow code contains only order, timers and compensation (rule F2), and does the same in every
- * replay.
+ * Workflow code contains only sequencing, timers and compensation (rule F2), and behaves
+ * identically in every replay.
  */
 class WorkflowCodeTest {
   private static final Path SOURCES =
@@ -37,7 +37,7 @@ class WorkflowCodeTest {
               + "|io\\.temporal\\.activity\\.(ActivityOptions|ActivityCancellationType)"
               + "|io\\.temporal\\.common\\.(RetryOptions|converter\\.EncodedValues)"
               + "|java\\.time\\.(Duration|Instant)|java\\.util\\.(\\w+|(function|stream)\\.\\w+)"
-              + "|com\\.fasterxml\\.jackson\\.annotation\\.\\w+");
+              + "|(com\\.fasterxml\\.jackson\\.annotation|org\\.jspecify\\.annotations)\\.\\w+");
 
   private static List<Path> workflowCode() throws IOException {
     List<Path> code = new ArrayList<>();
@@ -50,7 +50,7 @@ class WorkflowCodeTest {
   }
 
   @Test
-  void workflowCodeImportsNothingThatAsksTheWorld() throws IOException {
+  void workflowCodeImportsNothingNondeterministic() throws IOException {
     for (Path file : workflowCode()) {
       List<String> imports =
           Files.readAllLines(file).stream()

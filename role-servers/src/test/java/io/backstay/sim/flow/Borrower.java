@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * The only client of an export during one process of its archive. It runs completely on the event
+ * The only client of an export during one process of its archive. It runs entirely on the event
  * loop.
  */
 final class Borrower {
@@ -157,7 +157,7 @@ final class Borrower {
         () -> loan.overlay().read(from, reading, into.position(0)));
   }
 
-  /** Only while there are no writes. */
+  /** Checks the extents, but only while no writes are in flight. */
   private void extents() throws InterruptedException {
     awaitAll();
     int length = anyLength(loan.overlay().sectors());

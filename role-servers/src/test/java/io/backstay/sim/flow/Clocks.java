@@ -15,10 +15,10 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * The wall clocks of the nodes, which may jump. A user who gives a time means the time of a right
- * clock. If a clock jumps and stays there, it is right from then on. If it jumps back, it was wrong
- * in between. In both cases, a point must not be shown as exact if it belongs to another moment
- * (rule M4).
+ * The wall clocks of the hosts, which may jump. A user who specifies a time means the time on a
+ * correct clock. If a clock jumps and stays there, it counts as correct from then on. If it jumps
+ * back again, it was wrong in between. In both cases, a point must not be shown as exact if it
+ * belongs to another moment (rule M4).
  */
 final class Clocks {
   private static final Duration AHEAD_MAX = Duration.ofDays(20);
@@ -27,7 +27,7 @@ final class Clocks {
   private final Map<String, List<Setting>> settings = new HashMap<>();
   private final Map<String, Duration> astray = new HashMap<>();
 
-  /** From this time on, a right clock is this far ahead. */
+  /** From this time on, a correct clock is this far ahead. */
   private record Setting(long nanos, Duration ahead) {}
 
   Clocks(LongSupplier nanos) {
@@ -65,7 +65,7 @@ final class Clocks {
         node.name(), _ -> new ArrayList<>(List.of(new Setting(0, Duration.ZERO))));
   }
 
-  /** The moment of this time; empty if a right clock never showed it. */
+  /** The simulated moment for this clock time; empty if a correct clock never showed it. */
   private Optional<Long> nanosOf(SimulatedNode storage, Instant shown) {
     List<Setting> all = settings(storage);
     for (int i = all.size() - 1; i >= 0; i--) {
@@ -78,7 +78,7 @@ final class Clocks {
     return Optional.empty();
   }
 
-  /** Checks both ends of the time in which the point must be exact. */
+  /** Checks both ends of the period in which the point must be exact. */
   void judge(FlowVolume volume, SimulatedNode storage, String archive, Point point) {
     Instant first = point.time();
     Instant last = point.unchangedUntil();

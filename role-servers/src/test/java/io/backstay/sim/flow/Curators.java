@@ -21,9 +21,12 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 
-/** Replicate points to other archives, and remove old ones (rules R1, R2, T1 and T2). */
+/**
+ * Simulated operators who replicate points to other archives and remove old ones (rules R1, R2, T1
+ * and T2).
+ */
 final class Curators {
-  /** More days than those whose points always stay, so that the policy matters. */
+  /** Longer than the period in which points are always kept, so that the policy matters. */
   private static final int DAYS = 9;
 
   private final SimulatedGroup group;
@@ -84,7 +87,7 @@ final class Curators {
         operators.start("retain", volume, OperationKind.RETAIN, scripts.retain(archive)));
   }
 
-  /** So only the policy decides about the oldest points. */
+  /** Lets enough days pass that only the policy decides about the oldest points. */
   private void daysPass(FlowVolume volume) throws InterruptedException {
     SimulatedNode storage = group.server(volume.record().storage()).node();
     for (int i = 0; i < DAYS && clocks.dayPasses(storage); i++) operators.snapshot(volume);
@@ -130,7 +133,7 @@ final class Curators {
                     OperationKind.VERIFY,
                     scripts.planRetention(volume.name(), archive))),
             RemovalSummary.class);
-    // Points may have arrived since the plan. They are in none of its rows.
+    // Points that arrived after the plan was made are not in its rows.
     List<Long> before = gids(volume, archive);
     Set<Long> staying =
         plan.rows().stream()

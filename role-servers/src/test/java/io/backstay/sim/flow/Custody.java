@@ -23,12 +23,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Checks on the disks where each part of a volume's history is (invariant 4): if the storage has
- * released it, or a proxy has had it, then each archive has it, or a proxy will still send it
+ * Inspects the disks to locate each part of a volume's history (invariant 4): if the storage has
+ * released a part, or a proxy has had it, then each archive has it, or a proxy will still send it
  * there.
  */
 final class Custody {
-  /** Longer jumps of the gids are the skipped ones before a change of the target. */
+  /** Larger jumps between gids come from skipping gids before a change of target. */
   private static final long GIDS_MAX = 1L << 24;
 
   private final SimulatedGroup group;
@@ -36,7 +36,7 @@ final class Custody {
   private final Map<String, Map<Integer, NavigableSet<Long>>> once = new HashMap<>();
   private final Set<String> known = new HashSet<>();
 
-  /** Cached results for names of files, which are needed often. */
+  /** Cached results by file name, because they are needed often. */
   private final Map<String, Optional<Diff>> diffs = new HashMap<>();
 
   private final Map<String, Optional<String>> sidecarGids = new HashMap<>();
@@ -73,12 +73,12 @@ final class Custody {
    */
   void losesDisk(SimulatedServer proxy) throws IOException {
     for (FlowVolume volume : volumes) {
-      // This includes diffs that are elsewhere, too, because they may not be durable there yet.
+      // This includes diffs that also exist elsewhere, because they may not be durable there yet.
       diffs(volume, proxy, "spool")
           .steps
           .forEach((session, steps) -> {
             lost(volume, session).addAll(steps);
-            // The storage has the log or has released it. This is checked again from now on.
+            // The storage either has the log or has released it. Checking starts afresh from here.
             if (volume.waitsForArchives()) once(volume, session).removeAll(steps);
           });
     }
@@ -109,7 +109,7 @@ final class Custody {
 
   private void look(FlowVolume volume) throws IOException {
     List<Held> spools = new ArrayList<>();
-    // A proxy that has left the volume need not send its diffs any more (rule R9).
+    // A proxy that has left the volume no longer has to send its diffs (rule R9).
     for (String proxy : volume.record().shipping().orElseThrow().allProxies())
       spools.add(diffs(volume, group.server(proxy), "spool"));
     for (Held spool : spools)
@@ -133,7 +133,10 @@ final class Custody {
     for (String replica : volume.first().copies()) diffs(volume, group.server(replica), "diffs");
   }
 
-  /** The gids from one to another. Empty if they belong to different storages (R8). */
+  /**
+   * The gids after {@code from}, up to {@code to}. Empty if the two belong to different storages
+   * (R8).
+   */
   private static NavigableSet<Long> between(long from, long to) {
     NavigableSet<Long> steps = new TreeSet<>();
     if (to - from > GIDS_MAX) return steps;
@@ -156,7 +159,7 @@ final class Custody {
     for (Held spool : spools) missing.removeAll(spool.of(session));
     missing.removeAll(mayBeLost(volume, session));
     if (missing.isEmpty()) return;
-    // The proxies do not keep these diffs any more, and the other archive holds the point for the
+    // The proxies no longer keep these diffs, and the other archive holds the point for the
     // replication (rule R4).
     if (isHeldFor(volume, archive)) {
       leftBehind.computeIfAbsent(key(volume, session), _ -> new TreeSet<>()).addAll(missing);
@@ -211,7 +214,7 @@ final class Custody {
     return held;
   }
 
-  /** The cuts in the sidecar must be those of the storage (rule M1). */
+  /** The cuts in the sidecar must match the storage's (rule M1). */
   private void compare(FlowVolume volume, SimulatedServer server, String folder, String sidecar)
       throws IOException {
     if (!known.add(server.name() + " " + volume.name() + " " + sidecar)) return;
@@ -241,7 +244,7 @@ final class Custody {
     }
   }
 
-  /** An archive accepts no data of a session that has ended (rule M2). */
+  /** An archive accepts no data for a session that has ended (rule M2). */
   private static void requireLater(String archive, JsonNode sessions) {
     int current = sessions.path("current").path("number").asInt(-1);
     for (JsonNode pending : sessions.path("pending")) {

@@ -1,6 +1,5 @@
 package io.backstay.sim.flow;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.OnLogFull;
 import io.backstay.nbd.Export;
 import io.backstay.seam.Time;
@@ -11,14 +10,15 @@ import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.log.Clients;
 import io.backstay.sim.log.Mirror;
 import io.backstay.sim.log.VolumeHistory;
+import io.backstay.storage.log.LoggedVolume;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * The clients of one volume, during all processes of its storage. When it is served again, its data
- * are compared with the acknowledged ones. Then the clients continue.
+ * The clients of one volume, across all processes of its storage. Whenever the volume is served
+ * again, its data is compared with the acknowledged writes, and then the clients resume.
  */
 final class Customers implements Clients.Ground {
   private static final Duration LOOK_EVERY = Duration.ofMillis(1500);
@@ -34,7 +34,7 @@ final class Customers implements Clients.Ground {
   private final RandomGenerator random;
   private final long pauseNanosMax;
 
-  /** After this number of requests, they send only few. */
+  /** After this many requests, the clients send only a few more. */
   private final int manyRequests;
 
   private Optional<Export> here = Optional.empty();
@@ -54,7 +54,7 @@ final class Customers implements Clients.Ground {
     this.pauseNanosMax = 1L << 30 + random.nextInt(7);
   }
 
-  /** Runs on a thread of the simulation: waits for the volume again and again. */
+  /** Runs on a simulation thread and repeatedly waits for the volume to be served. */
   void attend() throws InterruptedException {
     while (true) {
       Optional<Export> served = group.export(storage, volume.name());
@@ -85,7 +85,7 @@ final class Customers implements Clients.Ground {
       Clients clients = new Clients(this, served, time, leg.buffers());
       ByteBuffer all = clients.readAll();
       while (all == null && serves(served)) {
-        // Its devices fail, so it cannot be used until it is opened again.
+        // The volume's devices are failing, so it cannot be used until it is reopened.
         time.sleep(Duration.ofSeconds(1));
         all = clients.readAll();
       }
@@ -108,7 +108,7 @@ final class Customers implements Clients.Ground {
     }
   }
 
-  /** Whether its clients only repeat the requests to the first storage. */
+  /** Whether these clients only mirror the requests sent to the first storage. */
   private boolean isSecond() {
     return !leg.equals(volume.legs().getFirst());
   }
@@ -137,8 +137,7 @@ final class Customers implements Clients.Ground {
   }
 
   /**
-   * After a failure, the same process opens the volume again, and the old object cannot be used any
-   * more.
+   * After a failure, the same process reopens the volume, and the old object can no longer be used.
    */
   @Override
   public boolean serves(LoggedVolume one) {

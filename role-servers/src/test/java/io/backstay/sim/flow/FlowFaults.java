@@ -15,9 +15,9 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/** Executes each {@link Fault} in a group with continuous backup, and repairs it. */
+/** Injects each {@link Fault} into a group with continuous backup, and repairs it. */
 final class FlowFaults extends GroupFaults {
-  /** All faults except those of sources without a log, and changed bits. */
+  /** All faults except bit flips and changes to plain sources. */
   static final Set<Fault> POSSIBLE =
       EnumSet.complementOf(EnumSet.of(Fault.ROT, Fault.SOURCE_CHANGE));
 
@@ -86,7 +86,7 @@ final class FlowFaults extends GroupFaults {
     ills.heal(node);
   }
 
-  /** Offline servers come back, too. */
+  /** Also restarts offline servers. */
   @Override
   public void heal() {
     super.heal();
@@ -121,7 +121,7 @@ final class FlowFaults extends GroupFaults {
     did(Fault.ABSENCE, server.name() + " " + away, () -> server.leave(away.toNanos()));
   }
 
-  /** Moves the clock forward for ever, or to any time and back. */
+  /** Moves the clock forward permanently, or temporarily in either direction. */
   private void clockJump(SimulatedNode node) {
     Duration jump =
         Clocks.atLeastNoticed(

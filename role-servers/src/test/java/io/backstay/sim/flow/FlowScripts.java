@@ -15,6 +15,7 @@ import io.backstay.sim.GroupKeys;
 import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedServer;
 import io.backstay.sim.StoredRun;
+import io.backstay.twin.Brief;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -174,9 +175,7 @@ final class FlowScripts {
                     steps.order(storage, "full-backup", epoch, work), WorkResult.BackedUp.class));
   }
 
-  /**
-   * Refused if the archive has no point for the comparison, or if there is no gap (rules H1, H3).
-   */
+  /** Refused if the archive has no point to compare with, or if there is no gap (rules H1, H3). */
   StoredRun.Script hashBackup(String storage, String archive, long bytesPerSecondMax) {
     Work work = new Work.HashBackup(archive, group.server(archive).address(), bytesPerSecondMax);
     return steps ->
@@ -252,9 +251,9 @@ final class FlowScripts {
     };
   }
 
-  /** Needs no reservation, as the next two (rule R1). */
+  /** Like the next two scripts, this needs no reservation (rule R1). */
   StoredRun.Script replicate(String from, String to, long bytesPerSecondMax) {
-    Work work = new Work.Replicate(to, bytesPerSecondMax);
+    Work work = Brief.replicate(to, bytesPerSecondMax);
     return steps ->
         steps.carryOut(steps.order(from, "replicate", 0, work), WorkResult.Replicated.class);
   }
@@ -306,7 +305,7 @@ final class FlowScripts {
                     archive, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class));
   }
 
-  /** Serves a point at once (rule X8). */
+  /** Serves a point immediately (rule X8). */
   StoredRun.Script openExport(
       String volume, String archive, long gid, String name, boolean writable) {
     Command open = new Command.OpenExport(volume, gid, name, writable);
@@ -320,7 +319,7 @@ final class FlowScripts {
         steps.step("close", () -> steps.askAsOperator(archive, close, Reply.Done.class));
   }
 
-  /** The reason why the archive's copy of a volume does not continue, if there is one. */
+  /** The reason why the archive's copy of a volume is not advancing, if there is one. */
   StoredRun.Script missing(String volume, String archive) {
     return steps -> steps.step("missing", () -> missing(steps, volume, archive));
   }

@@ -9,9 +9,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random simulations of groups with continuous backup: invariants 1 to 6, 8 and 9 of the design, by
- * rule M1, rule M2, rule M3, rule X1, rule X2, rule X3, rule X4, rule X8, rule X9, rule X10, rule
- * H1, rule R1, rule R2, rule T1 and rule T2. All seeds run only with {@code --long}.
+ * Random simulations of groups with continuous backup: invariants 1 to 6, 8 and 9 of the design,
+ * covering rule M1, rule M2, rule M3, rule X1, rule X2, rule X3, rule X4, rule X8, rule X9, rule
+ * X10, rule H1, rule R1, rule R2, rule T1 and rule T2. All seeds run only with {@code --long}.
  */
 @Slow
 class FlowSimulationTest {
@@ -19,7 +19,10 @@ class FlowSimulationTest {
 
   private static final int SEEDS = 3_000;
 
-  /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
+  /**
+   * Different seeds from those of {@code ./backstay simulate}, so that the two together find more
+   * bugs.
+   */
   private static final long FIRST = 2_000_000;
 
   private static Length length() {
@@ -28,12 +31,12 @@ class FlowSimulationTest {
 
   @Sampled
   @Test
-  void whateverGoesWrongEveryMomentComesBackAsItWas() {
+  void everyMomentIsRestoredExactlyDespiteFaults() {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(FlowSimulationTest::live);
   }
 
   @Test
-  void theSameSeedIsTheSameWorldBitForBit() {
+  void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 3; seed <= 5; seed++) {
       FlowWorld.Result once = live(seed);
       FlowWorld.Result again = live(seed);

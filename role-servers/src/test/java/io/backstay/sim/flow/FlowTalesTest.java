@@ -8,8 +8,8 @@ import io.backstay.twin.Slow;
 import org.junit.jupiter.api.Test;
 
 /**
- * Errors that random simulations of continuous backup have found, each as a test of its own: a seed
- * gives another sequence as soon as the code changes.
+ * Regression tests for bugs found by random simulations of continuous backup. Each has its own
+ * test, because a seed produces a different sequence whenever the code changes.
  */
 @Slow
 class FlowTalesTest {
@@ -21,8 +21,9 @@ class FlowTalesTest {
   }
 
   /**
-   * Invariant 9, rule L4: once, a volume failed for ever after one failed flush of its data device,
-   * and its backup waited for ever. Now it is opened again, and its log is applied again.
+   * Invariant 9, rule L4. Past bug: one failed flush of its data device made a volume fail
+   * permanently, and its backup waited forever. Now the volume is reopened and its log is
+   * reapplied.
    */
   @Test
   void aVolumeWhoseDeviceFailedOnceIsServedAgainAndBackedUp() {

@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 
-/** A volume of the group, with all promises about it. */
+/** A volume of the group, with everything that was promised about it. */
 final class FlowVolume {
   private final ProtectionRecord first;
   private final List<Leg> legs = new ArrayList<>();
@@ -36,7 +36,7 @@ final class FlowVolume {
   private boolean waitsForArchives;
 
   /**
-   * @param standby a second storage to which its clients write, too (rule R8)
+   * @param standby a second storage that its clients also write to (rule R8)
    */
   FlowVolume(ProtectionRecord first, Optional<String> standby, LongSupplier nanos) {
     this.first = first;
@@ -88,7 +88,7 @@ final class FlowVolume {
     waitsForArchives &= releaseOn(settings) == ReleaseOn.ARCHIVE;
   }
 
-  /** Whether log was never released only because a proxy had it (rule X1). */
+  /** Whether the log has always been kept until the archives had it, not just a proxy (rule X1). */
   boolean waitsForArchives() {
     return waitsForArchives;
   }
@@ -119,8 +119,8 @@ final class FlowVolume {
   }
 
   /**
-   * Called when an archive expects this session: gids from the first one on belong to this storage
-   * (rule R8).
+   * Called when an archive expects this session: gids from {@code firstGid} on belong to this
+   * storage (rule R8).
    */
   void agreed(String storage, int session, long firstGid) {
     Leg leg = at(storage).orElseThrow();
@@ -142,7 +142,7 @@ final class FlowVolume {
     generationsIn(cut.session()).see(cut, where);
   }
 
-  /** Whether the gid is not older than this, compared with the newest cut. */
+  /** Whether the gid is at most this much older than the newest cut. */
   boolean isYounger(long gid, Duration than) {
     Optional<Instant> newest =
         legs.stream()

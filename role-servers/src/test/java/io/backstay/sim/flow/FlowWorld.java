@@ -1,6 +1,5 @@
 package io.backstay.sim.flow;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.sim.Chaos;
@@ -17,6 +16,7 @@ import io.backstay.sim.Trace;
 import io.backstay.sim.TracedLog;
 import io.backstay.sim.Violation;
 import io.backstay.sim.WorldResult;
+import io.backstay.storage.log.LoggedVolume;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,11 +32,11 @@ import java.util.stream.Stream;
  * A group with continuous backup, from one seed.
  *
  * <pre>
- *   volumes are added             servers die, disks fail, networks break, proxies are away ...
+ *   volumes are added             servers die, disks fail, networks break, proxies are down ...
  *   clients write                 meanwhile; after each start, a volume is compared with the
  *   operators start runs          acknowledged data, and each restore with the history
  *   everything heals              every run must end, everything must be steady and restorable
- *   the power goes everywhere     once more
+ *   all hosts lose their power     once more
  * </pre>
  */
 public final class FlowWorld {
@@ -142,7 +142,7 @@ public final class FlowWorld {
     this.settlement = new Settlement(group, engine, operators, custody, loans, clocks, length);
   }
 
-  /** If the disk failed when an archive started, the archive leaves out the unreadable files. */
+  /** If its disk was failing when an archive started, the archive skips the unreadable files. */
   private boolean seesAll(String server) {
     return !ills.areFeltBy(group.server(server));
   }
@@ -162,7 +162,7 @@ public final class FlowWorld {
     void tell(FlowWorld world, FlowVolume volume) throws Exception;
   }
 
-  /** Runs a short world with only these events, which begin when the clients write. */
+  /** Runs a short world with only these events, which start once the clients are writing. */
   static Result tell(long seed, Tale tale) {
     FlowWorld world = new FlowWorld(seed, Length.SHORT, Optional.empty());
     return world.turn(() -> {
@@ -214,7 +214,7 @@ public final class FlowWorld {
           });
       while (!over) step();
     } catch (Throwable e) {
-      // Any exception counts as an error found with this seed.
+      // Any exception counts as a bug found with this seed.
       failure = Optional.of(e);
     } finally {
       scheduler.abandonAll();
@@ -250,7 +250,7 @@ public final class FlowWorld {
       throw new Violation("9", "it has no end\n" + scheduler.stacks());
   }
 
-  /** An error that ended a thread. */
+  /** An error that terminated a thread. */
   private static final class EscapedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -332,7 +332,7 @@ public final class FlowWorld {
     fork("chaos", chaos::run);
   }
 
-  /** A storage with good disks must serve its volumes soon, without any command. */
+  /** A storage with healthy disks must serve its volumes soon, without any command. */
   private void attend() throws InterruptedException {
     Map<Leg, Long> wellSince = new HashMap<>();
     while (!over) {

@@ -1,13 +1,13 @@
 package io.backstay.sim.flow;
 
-import io.backstay.log.LogHistory;
-import io.backstay.log.LogPosition;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.sim.Violation;
 import io.backstay.sim.log.Moments;
 import io.backstay.sim.log.VolumeHistory;
 import io.backstay.sim.log.VolumeHistory.Stretch;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LoggedVolume;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -32,17 +32,17 @@ final class GidHistory {
   private int snapshots;
   private int overflows;
 
-  /** The knowledge about one gid. */
+  /** What is known about one gid. */
   private static final class Generation {
     private Optional<Cut> cut = Optional.empty();
 
     /**
-     * The cut is not earlier than this moment, up to which all requests were acknowledged when it
+     * Earliest possible moment of the cut: all requests up to it had been acknowledged when the cut
      * was requested.
      */
     private long floor;
 
-    /** The cut is not later than this moment: there were no later requests when it existed. */
+    /** Latest possible moment of the cut: no later requests had been made when the cut existed. */
     private long ceiling = Long.MAX_VALUE;
 
     private boolean isPromised;
@@ -52,8 +52,8 @@ final class GidHistory {
   }
 
   /**
-   * A session whose log was discarded, automatically or by an operator. The part that was sent
-   * stays.
+   * A session whose log was discarded, automatically or by an operator. The part that was already
+   * sent is kept.
    */
   private record Ended(OptionalLong sentUpTo) {}
 
@@ -106,7 +106,7 @@ final class GidHistory {
     known.isPromised = true;
   }
 
-  /** Called when a full backup has ended at this gid. */
+  /** Called when a full backup has finished at this gid. */
   void backedUp(long gid, long floor) {
     Generation known = of(gid);
     known.floor = Math.max(known.floor, floor);
@@ -124,7 +124,7 @@ final class GidHistory {
     LogPosition before = served.position();
     LogHistory now = served.history();
     LogPosition after = served.position();
-    // A later check has begun meanwhile.
+    // A later check has started meanwhile.
     if (mine != looks) return;
     int number = now.session().number();
     if (number < session)
@@ -180,7 +180,7 @@ final class GidHistory {
         .min();
   }
 
-  /** Reported snapshots of the session that were not lost by an overflow. */
+  /** Reported snapshots of the session that were not lost in an overflow. */
   List<Long> promised(int number) {
     Optional<Ended> end = Optional.ofNullable(ended.get(number));
     long sent = end.map(one -> one.sentUpTo().orElse(-1)).orElse(Long.MAX_VALUE);
@@ -215,7 +215,7 @@ final class GidHistory {
         && all.get(gid).cut.filter(cut -> !cut.time().isBefore(oldest)).isPresent();
   }
 
-  /** Called when the gid is not marked as kept any more. */
+  /** Called when the gid is no longer marked as kept. */
   void mayBeMerged(long gid) {
     of(gid).mayBeMerged = true;
   }

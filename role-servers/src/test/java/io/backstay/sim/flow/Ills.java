@@ -15,7 +15,7 @@ final class Ills {
   private final Set<SimulatedProcess> felt = new HashSet<>();
   private final Map<SimulatedNode, Integer> befallen = new HashMap<>();
 
-  /** The disk of the node sometimes fails until it is repaired. */
+  /** The host's disk fails intermittently until it is repaired. */
   void befall(SimulatedNode node) {
     acting.add(node);
     befallen.merge(node, 1, Integer::sum);
@@ -26,7 +26,7 @@ final class Ills {
     acting.remove(node);
   }
 
-  /** Number of times that a disk of the node has begun to fail. */
+  /** Number of times that a disk on the host has started failing. */
   int befallen(SimulatedNode node) {
     return befallen.getOrDefault(node, 0);
   }

@@ -6,10 +6,10 @@ import io.backstay.model.OnLogFull;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.Role;
-import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
 import io.backstay.sim.SimulatedGroup.Seat;
 import io.backstay.sim.SimulatedNode;
+import io.backstay.twin.Brief;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +21,7 @@ import java.util.random.RandomGenerator;
  * The servers and volumes of a group.
  *
  * @param standbys by volume, a second storage to which its clients write
- * @param uniform all requests of clients are alike
+ * @param uniform whether all client requests are alike
  */
 record Landscape(
     List<Seat> seats,
@@ -84,26 +84,28 @@ record Landscape(
     boolean isReplica = copies.size() > 1 && random.nextBoolean();
     List<String> itsArchives = isReplica ? copies.subList(0, 1) : copies;
     ProtectionRecord record =
-        new ProtectionRecord(
-            1,
-            name,
-            VolumeKind.LOGGED,
-            size(random),
-            place + (own ? "/data" : "-data"),
-            storage,
-            itsArchives,
-            itsArchives.getFirst(),
-            Optional.of(plan),
-            Optional.of(
-                new Shipping(
-                    itsProxies,
-                    random.nextInt(3) == 0 ? ReleaseOn.ARCHIVE : ReleaseOn.PROXY,
-                    Compression.DEFAULT,
-                    random.nextInt(6) == 0 ? 64 << 10 : 0)));
+        ProtectionRecord.builder()
+            .version(1)
+            .volume(name)
+            .kind(VolumeKind.LOGGED)
+            .sizeBytes(size(random))
+            .device(place + (own ? "/data" : "-data"))
+            .storage(storage)
+            .archives(itsArchives)
+            .primary(itsArchives.getFirst())
+            .log(Optional.of(plan))
+            .shipping(
+                Optional.of(
+                    Brief.shipping(
+                        itsProxies,
+                        random.nextInt(3) == 0 ? ReleaseOn.ARCHIVE : ReleaseOn.PROXY,
+                        Compression.DEFAULT,
+                        random.nextInt(6) == 0 ? 64 << 10 : 0)))
+            .build();
     return isReplica ? record.withReplica(copies.getLast()).withVersion(1) : record;
   }
 
-  /** From 128 KiB to 1 MiB, sometimes some MiB, so that an image has several ranges. */
+  /** From 128 KiB to 1 MiB, sometimes a few MiB, so that an image has several ranges. */
   private static long size(RandomGenerator random) {
     int blocks = random.nextInt(4) == 0 ? 257 + random.nextInt(500) : 32 + random.nextInt(225);
     return (long) blocks * BLOCK_BYTES;

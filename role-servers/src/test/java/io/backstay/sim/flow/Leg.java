@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.function.LongSupplier;
 
-/** A volume at one of its storages, with all promises about it there. */
+/** A volume at one of its storages, with everything that was promised about it there. */
 final class Leg {
   private final String storage;
   private final VolumeHistory history;
@@ -41,21 +41,21 @@ final class Leg {
     return buffers;
   }
 
-  /** Called when its node has lost power. */
+  /** Called when its host has lost power. */
   void losesPower() {
     lostPower = true;
   }
 
   /**
    * Called for a reported snapshot: it is durable, as are all writes that were acknowledged before
-   * the request. After a loss of power meanwhile, this is not known yet.
+   * the request. If power was lost in the meantime, this is not known yet.
    */
   void snapshot(Cut cut, long floor) {
     generations.snapshot(cut, floor);
     if (!lostPower) history.flushed(floor);
   }
 
-  /** Checks the complete data, as the first clients of a process read them. */
+  /** Checks all data, as read by the first clients of a process. */
   void found(ByteBuffer all) {
     compared++;
     if (lostPower) history.foundAfterPowerLoss(all);

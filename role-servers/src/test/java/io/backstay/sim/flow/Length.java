@@ -3,8 +3,8 @@ package io.backstay.sim.flow;
 import java.time.Duration;
 
 /**
- * The length of a world: many short ones find more than a few long ones, but some errors need a
- * long time.
+ * The length of a world: many short ones find more than a few long ones, but some bugs take a long
+ * time to appear.
  */
 public enum Length {
   SHORT(2, 8, 6, 3, 2, 4, Duration.ofMinutes(40)),
@@ -39,20 +39,17 @@ public enum Length {
     return operatorsMax;
   }
 
-  /** For each operator. */
+  /** Maximum number of runs per operator. */
   int runsMax() {
     return runsMax;
   }
 
-  /**
-   * Exponent for the pauses of operators: they last up to two to the power of one less than this,
-   * in seconds.
-   */
+  /** Exponent n for the operators' pauses, which last up to 2^(n - 1) seconds. */
   int pauses() {
     return pauses;
   }
 
-  /** In hundreds: after this number of requests, the clients of a volume send only few. */
+  /** Number of requests, in hundreds, after which a volume's clients send only a few more. */
   int requests() {
     return requests;
   }
@@ -65,7 +62,7 @@ public enum Length {
     return restoresMax;
   }
 
-  /** One of this number of volumes has an export during the last loss of power. */
+  /** One in this many volumes has an export during the last power loss. */
   int lendsOneOf() {
     return lendsOneOf;
   }
@@ -75,7 +72,7 @@ public enum Length {
     return absence;
   }
 
-  /** The command that repeats this world. */
+  /** The command that reproduces this world. */
   String replay(long seed) {
     return "./backstay simulate --flow%s --seeds 1 --seed %d --verbose"
         .formatted(this == SHORT ? " --short" : "", seed);

@@ -80,8 +80,8 @@ final class Listings {
   }
 
   /**
-   * Whether each policy of the archive keeps the point, and no other operation may have removed it
-   * (rule T1). Newer points only make it older.
+   * Whether every policy of the archive keeps the point, and no other operation could have removed
+   * it (rule T1). Newer points only make it older.
    */
   private boolean mustBeRetained(AtArchive one, long gid, NavigableSet<Long> left) {
     boolean byOthers = gid < one.appliedUpTo || !one.mayGo.isEmpty() || !one.merges.isEmpty();

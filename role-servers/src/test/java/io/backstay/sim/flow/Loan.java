@@ -6,7 +6,7 @@ import io.backstay.sim.log.VolumeHistory;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/** An exported point, from the request to the end of its use. */
+/** An exported point, from the request until the export is closed. */
 final class Loan {
   private final String name;
   private final FlowVolume volume;
@@ -25,7 +25,7 @@ final class Loan {
   private boolean returned;
 
   /**
-   * @param number number of the loan, so that no two write the same data
+   * @param number the loan's number, so that no two loans write the same data
    */
   Loan(
       int number,
@@ -71,14 +71,14 @@ final class Loan {
 
   /**
    * Whether its archive's disk has failed since the request. After a failed flush, writes fail
-   * until a loss of power, also in the next process (rule L3).
+   * until a loss of power, even in the next process (rule L3).
    */
   boolean mayFail() {
     tainted |= ills.befallen(archive.node()) != befallen;
     return tainted || archive.isStopping();
   }
 
-  /** Checks the complete data, as the first client of a process reads them. */
+  /** Checks all data, as read by the first client of a process. */
   void found(ByteBuffer all, SimulatedProcess by) {
     int losses = archive.node().powerLosses();
     if (overlay.isEmpty()) {
@@ -96,7 +96,7 @@ final class Loan {
     comparedIn = Optional.of(by);
   }
 
-  /** Whether the current data of the export were already compared. */
+  /** Whether the export's current data has already been compared. */
   boolean isCompared() {
     return comparedIn.isPresent() && comparedIn.equals(archive.process());
   }

@@ -19,14 +19,14 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Exports of points, read-only or copy-on-write, during all other work (rule X8). Each must have
- * the data of its moment in each process of its archive, and its point is held (rule X10) until the
- * export is closed.
+ * Exports of points, read-only or copy-on-write, concurrent with all other work (rule X8). Each
+ * must have the data of its moment in each process of its archive, and its point is held (rule X10)
+ * until the export is closed.
  */
 final class Loans {
   private static final Duration LOOK = Duration.ofSeconds(2);
 
-  /** An archive must serve its exports again within this time after its start. */
+  /** An archive must serve its exports again within this time after it starts. */
   private static final Duration SERVED_WITHIN = Duration.ofMinutes(2);
 
   private final SimulatedGroup group;
@@ -68,7 +68,8 @@ final class Loans {
   }
 
   /**
-   * Handles the result of the opening. From now on, the export is used for at most this time.
+   * Handles the result of opening the export. From now on, the export is used for at most this
+   * time.
    *
    * @return whether the export is open
    */
@@ -122,7 +123,7 @@ final class Loans {
         });
   }
 
-  // ---- its end
+  // ---- closing it
 
   private void giveBack(Loan loan, boolean open, long untilNanos) {
     try {
@@ -154,8 +155,8 @@ final class Loans {
   }
 
   /**
-   * A late request may open the export after its sender was ended or replaced, and after it was
-   * closed. Then it is listed, and is closed here.
+   * A late request may open the export after its sender was terminated or replaced, and after the
+   * export was closed. Such an export is listed, and is closed here.
    */
   void closeLate() throws InterruptedException {
     for (Loan loan : loans) if (loan.isReturned()) close(loan);
@@ -175,7 +176,7 @@ final class Loans {
     return loans.stream().allMatch(Loan::isReturned);
   }
 
-  /** Whether the data of each open export were already compared in the current process. */
+  /** Whether the data of every open export has already been compared in the current process. */
   boolean areCompared() {
     return loans.stream().allMatch(loan -> loan.isClosing() || loan.isCompared());
   }

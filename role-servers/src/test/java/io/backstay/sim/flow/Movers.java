@@ -33,9 +33,9 @@ import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
 /**
- * Change the servers of a volume while it is used: another target (rule R8), and the removal of
- * archives and proxies (rule R9). Each step is a run of its own, as in the product. After a
- * failure, the remaining steps are not done.
+ * Simulated operators who change a volume's servers while it is in use: they switch the target
+ * (rule R8) and remove archives and proxies (rule R9). Each step is a separate run, as in the
+ * product. After a failure, the remaining steps are skipped.
  */
 final class Movers {
   private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
@@ -48,7 +48,7 @@ final class Movers {
   private final RandomGenerator random;
   private Operators operators;
 
-  /** Active in one of three worlds, with their own random source. */
+  /** Active in one in three worlds, with a separate random source. */
   Movers(SimulatedGroup group, FlowScripts scripts, long seed) {
     this.group = group;
     this.scripts = scripts;
@@ -94,7 +94,7 @@ final class Movers {
     return done(what, volume, OperationKind.SET_VOLUME, script);
   }
 
-  // ---- another target
+  // ---- switching the target
 
   /** Clients also write to this storage from now on. */
   void addStandby(FlowVolume volume, String storage) throws InterruptedException {
@@ -118,8 +118,8 @@ final class Movers {
   }
 
   /**
-   * The steps of the product's workflow. After a failure, they are undone, unless the worker is
-   * gone.
+   * The steps of the product's workflow. After a failure, they are rolled back, unless the worker
+   * is gone.
    */
   void switchTarget(FlowVolume volume, String to) throws InterruptedException {
     boolean switched =
@@ -131,15 +131,12 @@ final class Movers {
                 volume,
                 now -> now.storage().equals(to) ? now : now.withTarget(to),
                 now -> List.of(now.primary(), to));
-    // There is no gap, unless the old target has begun a later log meanwhile.
+    // There is no gap, unless the old target has started a newer log meanwhile.
     if (switched) operators.hash(volume, to, volume.record().primary());
     else if (random.nextInt(4) > 0) giveUp(volume);
   }
 
-  /**
-   * Another operator, who does not know of the change, resets the log of the old target and backs
-   * it up.
-   */
+  /** Another operator, unaware of the change, resets the log of the old target and backs it up. */
   private boolean othersMeanwhile(FlowVolume volume) throws InterruptedException {
     if (random.nextInt(4) == 0) operators.reset(volume, volume.record().primary());
     return true;
@@ -213,7 +210,10 @@ final class Movers {
     return (!getsLog || isProven(volume, List.of(to))) && leave(volume, leaving);
   }
 
-  /** Replicates, lets the log go there, and replicates the points in between (rule R5). */
+  /**
+   * Replicates, starts sending the log to the archive, and replicates the points in between (rule
+   * R5).
+   */
   private boolean synchronize(FlowVolume volume, String to) throws InterruptedException {
     ProtectionRecord record = volume.record();
     String from = record.primary();
@@ -229,7 +229,7 @@ final class Movers {
         && isDone(operators.curators().replicate(volume, from, to, 0));
   }
 
-  /** Adds the volume to this archive, and tells the primary one. */
+  /** Adds the volume to this archive, and notifies the primary archive. */
   boolean introduce(FlowVolume volume, String archive) throws InterruptedException {
     ProtectionRecord record = volume.record();
     return done(
@@ -300,7 +300,7 @@ final class Movers {
   private boolean owesNothing(FlowVolume volume, String proxy) throws InterruptedException {
     for (int look = 0; look < LOOKS_MAX; look++) {
       if (spool(volume, proxy)
-          .filter(its -> its.diffs() == 0 && its.taking().isEmpty())
+          .filter(spool -> spool.diffs() == 0 && spool.taking().isEmpty())
           .isPresent()) return true;
       group.scheduler().sleep(LOOK_EVERY.toNanos());
     }
@@ -311,8 +311,8 @@ final class Movers {
       throws InterruptedException {
     try {
       Reply reply = group.operators().call(proxy, new Command.ListVolumes());
-      return reply instanceof Reply.Volumes its
-          ? its.volumes().stream()
+      return reply instanceof Reply.Volumes volumes
+          ? volumes.volumes().stream()
               .filter(one -> one.volume().equals(volume.name()))
               .flatMap(one -> one.spool().stream())
               .findFirst()
@@ -352,9 +352,9 @@ final class Movers {
   }
 
   /**
-   * Follows the advice of 'doctor': the newest points must not be those of a standby.
+   * Follows the advice of 'doctor': the newest points must not come from a standby.
    *
-   * @return whether they were those of a standby
+   * @return whether they came from a standby
    */
   boolean backUpTarget(FlowVolume volume) throws InterruptedException {
     boolean were = false;

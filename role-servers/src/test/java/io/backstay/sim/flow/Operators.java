@@ -24,11 +24,10 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
-/** Start random runs and check their results. */
+/** Simulated users who start random runs and check their results. */
 final class Operators {
   /**
-   * No run may end with one of these codes, whatever the faults are: they mean wrong data or an
-   * error in the program.
+   * No run may end with one of these codes, whatever the faults are: they mean wrong data or a bug.
    */
   private static final Set<RefusalCode> NEVER =
       EnumSet.of(
@@ -174,9 +173,9 @@ final class Operators {
 
   /** Discards log that no archive has, and continues with a hash backup. */
   void reset(FlowVolume volume, String archive) throws InterruptedException {
-    GidHistory its = volume.target().generations();
-    int session = its.session();
-    its.reset(session);
+    GidHistory history = volume.target().generations();
+    int session = history.session();
+    history.reset(session);
     try {
       group
           .operators()
@@ -215,7 +214,7 @@ final class Operators {
             scripts.fullBackup(storage, archive, anyRate(volume))));
   }
 
-  /** Makes a backup and restores its point at once. */
+  /** Makes a backup and restores its point immediately. */
   private void backUpAndRestore(FlowVolume volume, String archive)
       throws InterruptedException, IOException {
     StoredRun run = random.nextInt(3) == 0 ? hash(volume, archive) : backUp(volume, archive);
@@ -235,7 +234,7 @@ final class Operators {
     return point.clean() && point.gid() == gid;
   }
 
-  /** A rate that is slow enough for clients and faults, or no limit. */
+  /** A rate slow enough to leave time for clients and faults, or no limit. */
   long anyRate(FlowVolume volume) {
     if (random.nextInt(3) == 0) return 0;
     double seconds = Math.exp(random.nextDouble() * 5 - 1);
@@ -302,7 +301,7 @@ final class Operators {
     return open;
   }
 
-  /** The reason why the archive's copy of the volume does not continue, if it reports one. */
+  /** The reason why the archive's copy of the volume is not advancing, if it reports one. */
   Optional<String> missing(FlowVolume volume, String archive) throws InterruptedException {
     StoredRun run =
         ended(
@@ -313,7 +312,7 @@ final class Operators {
         : Optional.empty();
   }
 
-  /** Sometimes there is a reader meanwhile, or a fault of the archive. */
+  /** Sometimes runs with a concurrent reader, or with a fault at the archive. */
   private void apply(FlowVolume volume, String archive, List<Long> gids)
       throws InterruptedException, IOException {
     long gid = any(gids);

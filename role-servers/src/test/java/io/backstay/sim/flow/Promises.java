@@ -172,7 +172,7 @@ final class Promises implements Witness {
     }
   }
 
-  // ---- images in transfer
+  // ---- images being transferred
 
   @Override
   public Before opened(String server, Message opening) {
@@ -190,7 +190,7 @@ final class Promises implements Witness {
       return;
     }
     count(resume.offset() > 0 ? "image continued" : "image begun");
-    if (open.point().isPresent()) return; // a replica needs no reservation
+    if (open.isReplica()) return; // a replica needs no reservation
     if (open.epoch() < before.epoch())
       violated(
           "8",

@@ -13,13 +13,13 @@ import java.util.random.RandomGenerator;
 
 /**
  * Changes the settings of volumes and their primary archive at random times. It has its own random
- * source, so a world without such changes is the same as without this class.
+ * source, so it does not affect worlds without such changes.
  */
 final class Settings {
   private final boolean change;
   private final RandomGenerator random;
 
-  /** The settings change in one of seven worlds. */
+  /** The settings change in one in seven worlds. */
   Settings(long seed) {
     this.change = seed % 7 == 0;
     this.random = new SplittableRandom(seed);
@@ -49,7 +49,7 @@ final class Settings {
           now.withSettings(
               log.with(log.onFull(), cutSeconds),
               new Shipping(proxies, releaseOn, compression, rate, 0L, former));
-      // From now on, the log also goes to that archive, whatever it lacks (rule R6).
+      // From now on, the log also goes to that archive, even if it is missing data (rule R6).
       return primary.equals(now.primary())
           ? next
           : next.withPrimary(primary).withVersion(next.version());
@@ -60,7 +60,7 @@ final class Settings {
     return now.allProxies().stream().filter(proxy -> !proxies.contains(proxy)).toList();
   }
 
-  /** Some proxies, in another order. */
+  /** A subset of the proxies, in a different order. */
   private List<String> someOf(List<String> all) {
     List<String> some = new ArrayList<>(all);
     if (some.size() > 1 && random.nextInt(3) > 0) some.remove(random.nextInt(some.size()));

@@ -24,8 +24,8 @@ import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 
 /**
- * The necessary state after the last fault (invariant 6): all archives of a volume follow its log,
- * all promised points can be restored, and all restored data are right.
+ * The required state after the last fault (invariant 6): all archives of a volume follow its log,
+ * all promised points can be restored, and all restored data is correct.
  */
 final class Settlement {
   private static final Duration SERVES_WITHIN = Duration.ofHours(1);
@@ -129,24 +129,24 @@ final class Settlement {
     nothingRuns(volumes);
   }
 
-  /** Each archive gets an image of the storage's current session. */
+  /** Gives each archive an image of the storage's current session. */
   private void follow(FlowVolume volume) throws IOException, InterruptedException {
     StoredRun snapshot = operators.snapshot(volume);
-    // If no archive followed the log, this was started. But writes that were still open may have
-    // caused another overflow since.
+    // If no archive was following the log, protection has now been started. But writes that were
+    // still in flight may have caused another overflow since.
     while (snapshot.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
         && refusal.code() == RefusalCode.NOT_PROTECTED) snapshot = operators.snapshot(volume);
     Cut cut = done(snapshot, WorkResult.SnapshotMade.class).cut();
     for (String archive : volume.record().archives()) {
       if (images(volume, archive, cut.session()).isEmpty())
         done(operators.backUp(volume, archive), WorkResult.BackedUp.class);
-      else mendHole(volume, archive, cut.session());
+      else repairHole(volume, archive, cut.session());
     }
   }
 
   /**
-   * A snapshot that each archive can get. If the log was discarded because of open writes, a new
-   * one begins.
+   * A snapshot that each archive can get. If the log was discarded because of in-flight writes, a
+   * new log is started.
    */
   private Cut newest(FlowVolume volume) throws IOException, InterruptedException {
     StoredRun run = operators.snapshot(volume);
@@ -185,7 +185,7 @@ final class Settlement {
    * Closes a gap: log was lost together with a proxy's disk, or is older than the record that names
    * this archive. The archive reports this, and the next full backup continues after it.
    */
-  private void mendHole(FlowVolume volume, String archive, int session)
+  private void repairHole(FlowVolume volume, String archive, int session)
       throws IOException, InterruptedException {
     if (custody.mayBeLost(volume, session).isEmpty() && volume.isSteady(archive)) return;
     Cut probe = done(operators.snapshot(volume), WorkResult.SnapshotMade.class).cut();
@@ -210,7 +210,7 @@ final class Settlement {
     throw new Violation("9", "%s ended as %s".formatted(run, run.outcome().get()));
   }
 
-  /** An image that is correct together with the log between two gids. */
+  /** An image that is correct once the log between two gids is applied. */
   private record BaseImage(long begin, long end) {
     /**
      * @param lost diffs that may be lost everywhere

@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The possible data of each sector of an export: those of the point, or later writes of clients
- * (rule X8). Acknowledged writes survive the process, and flushed ones survive a loss of power.
- * Otherwise, each sector has any of the later requested data.
+ * The data that each sector of an export may contain: the point's data, or later client writes
+ * (rule X8). Acknowledged writes survive a process crash, and flushed writes survive a power loss.
+ * Beyond that, a sector may contain the data of any later request.
  */
 final class WrittenSectors {
   private final String export;
@@ -19,7 +19,7 @@ final class WrittenSectors {
   private final Map<Integer, List<Write>> since = new TreeMap<>();
   private long numbers;
 
-  /** A write of zeroes, or of data that identify it. */
+  /** A write of zeroes, or of data that identifies the write. */
   static final class Write {
     private final long number;
     private final int from;
@@ -74,7 +74,7 @@ final class WrittenSectors {
     for (int s = write.from; s < write.to; s++) VolumeHistory.fill(write.number, s, into);
   }
 
-  /** The argument for {@link #flushed} when the flush that begins now is acknowledged. */
+  /** The argument for {@link #flushed} when the flush that starts now is acknowledged. */
   List<Write> flushing() {
     return since.values().stream()
         .flatMap(List::stream)
@@ -87,7 +87,7 @@ final class WrittenSectors {
     flushing.forEach(write -> write.durable = true);
   }
 
-  /** The argument for {@link #read} when the read that begins now is answered. */
+  /** The argument for {@link #read} when the read that starts now is answered. */
   int[] reading(int from, int to) {
     int[] least = new int[to - from];
     for (int s = from; s < to; s++) least[s - from] = newest(s, false);
@@ -122,7 +122,7 @@ final class WrittenSectors {
             .formatted(export, where, sector, found, base[sector], writes, least + 1));
   }
 
-  /** Checks the data in the next process. From now on, these are the expected data. */
+  /** Checks the data in the next process, which then becomes the expected data. */
   void found(ByteBuffer all, boolean afterPowerLoss) {
     for (int s = 0; s < base.length; s++) {
       long found = VolumeHistory.numberIn(all, s, s);

@@ -1,5 +1,5 @@
 /**
  * Simulates groups with continuous backup: catalog, storages, proxies and archives, with clients,
- * operators and faults. Begin to read with {@link io.backstay.sim.flow.FlowWorld}.
+ * operators and faults. Start reading at {@link io.backstay.sim.flow.FlowWorld}.
  */
 package io.backstay.sim.flow;

@@ -1,14 +1,14 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LogExtract;
-import io.backstay.log.LogGivenUpException;
-import io.backstay.log.LogHistory;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.Session;
 import io.backstay.seam.Time;
 import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogExtract;
+import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LoggedVolume;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.random.RandomGenerator;
 
 /**
  * Follows a log: reads it from cut to cut, compares the result with the volume's history, and
- * releases the log sooner or later. It survives all processes and never loses data.
+ * releases the log eventually. It survives all processes and never loses data.
  */
 final class Archive {
   private static final int WAIT_OFTEN_MILLIS = 3_000;
@@ -69,14 +69,14 @@ final class Archive {
         while (!ended) {
           time.sleep(Duration.ofMillis(1 + random.nextInt(millis)));
           if (ended) return;
-          if (catchUp() && (!often || random.nextInt(4) > 0)) letGo();
+          if (catchUp() && (!often || random.nextInt(4) > 0)) release();
         }
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
     }
 
-    /** Ends the reads before the volume stops. */
+    /** Stops reading before the volume stops. */
     void end() throws InterruptedException {
       ended = true;
       while (busy) time.sleep(Duration.ofMillis(1));
@@ -122,7 +122,7 @@ final class Archive {
       return now.cuts().stream().filter(cut -> cut.gid() > gid).toList();
     }
 
-    /** If several cuts have the same time, it belongs to the newest of them (rule M4). */
+    /** If several cuts have the same time, that time belongs to the newest of them (rule M4). */
     private OptionalLong nanosOf(Cut cut, List<Cut> all) {
       if (all.stream().anyMatch(c -> c.gid() > cut.gid() && c.time().equals(cut.time())))
         return OptionalLong.empty();
@@ -154,7 +154,7 @@ final class Archive {
       extractOf = -1;
     }
 
-    private void letGo() {
+    private void release() {
       Cut cut = followed.orElseThrow().cut;
       world.say("the log below %d is released".formatted(cut.lsid()));
       cuts.releases(cut);

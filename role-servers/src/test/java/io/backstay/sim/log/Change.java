@@ -7,7 +7,7 @@ final class Change {
   final int to;
   final boolean zero;
 
-  /** The moment before its first sector. */
+  /** The moment before its first sector is written. */
   final long before;
 
   final long askedNanos;
@@ -16,7 +16,7 @@ final class Change {
   boolean lost;
 
   /**
-   * Its loss cannot be seen, as for a change that did not change any data, such as a trim of
+   * Whether this change may be lost undetectably, like one that alters no data, such as a trim of
    * zeroes.
    */
   boolean mayBeLost;
@@ -31,7 +31,7 @@ final class Change {
   }
 
   /**
-   * @param earliest of the possible moments of the volume after the crash
+   * @param earliest the earliest moment that the volume may show after the crash
    */
   void crash(long earliest, long latest) {
     mayBeLost |= before >= earliest;

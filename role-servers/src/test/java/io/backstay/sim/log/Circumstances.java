@@ -1,17 +1,17 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LogSettings;
 import io.backstay.model.OnLogFull;
+import io.backstay.storage.log.LogSettings;
 import java.time.Duration;
 import java.util.random.RandomGenerator;
 
 /**
  * The conditions of a world.
  *
- * @param sectors of the volume
+ * @param sectors size of the volume in sectors
  * @param yields how often other threads run first before an operation
- * @param clients the kind of their requests
- * @param ringBytes of the log device
+ * @param clients the kind of requests that they send
+ * @param ringBytes size of the log device's ring
  */
 record Circumstances(
     int sectors,
@@ -26,8 +26,8 @@ record Circumstances(
   private static final int TAIL_BYTES_MIN = 128 << 10;
 
   /**
-   * The kind of requests. If all are alike, lost log has the same layout as the new log at its
-   * place.
+   * The kind of requests. If all are alike, lost log has the same layout as the new log that
+   * replaces it.
    */
   enum Asking {
     ANYTHING,
@@ -37,8 +37,8 @@ record Circumstances(
 
     /**
      * One client that flushes after each write of one or two blocks. Each pack is a single record
-     * that is written before its flush. So often one pack is lost but not the next one, and the new
-     * log fits exactly into the gap (rule L5).
+     * that is written before its flush. As a result, one pack is often lost while the next
+     * survives, and the new log fits exactly into the gap (rule L5).
      */
     ALONE
   }
@@ -85,8 +85,8 @@ record Circumstances(
   }
 
   /**
-   * The maximum number of log blocks between two cuts. The pack that completes the size lies before
-   * the cut.
+   * The maximum number of log blocks between two cuts. The pack that reaches the size limit comes
+   * before the cut.
    */
   long blocksBetweenCuts() {
     return cutBytes / 4096 + tailBytesMax / 4096 / 4 + 1;

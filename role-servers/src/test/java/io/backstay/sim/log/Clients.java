@@ -1,13 +1,13 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LogGivenUpException;
-import io.backstay.log.LogPosition;
-import io.backstay.log.LoggedVolume;
 import io.backstay.nbd.Export;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogGivenUpException;
+import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.LogRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,8 +18,8 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * The event loop of a volume's NBD server with its clients: requests in the order of their arrival,
- * several at the same time, and answers at any time.
+ * The event loop of a volume's NBD server with its clients: requests are handled in arrival order,
+ * several at a time, and may be answered at any time.
  */
 public final class Clients {
   /** The environment of the clients. */
@@ -39,7 +39,7 @@ public final class Clients {
       return true;
     }
 
-    /** Whether a fault may let requests fail. */
+    /** Whether a fault may cause requests to fail. */
     boolean mayFail();
 
     void say(String what);
@@ -72,7 +72,7 @@ public final class Clients {
   private boolean failed;
 
   /**
-   * @param buffers of {@link #READ_BYTES_MAX}, which are reused
+   * @param buffers reusable buffers of {@link #READ_BYTES_MAX} bytes
    */
   public Clients(Ground world, LoggedVolume volume, Time time, ArrayDeque<ByteBuffer> buffers) {
     this.world = world;
@@ -94,7 +94,7 @@ public final class Clients {
     private final int writeBytesMax = 4096 << random.nextInt(random.nextInt(6) == 0 ? 10 : 5);
     private int underWay;
 
-    /** Its answers are lost, so its requests may have been done or not. */
+    /** Its answers are lost, so its requests may or may not have been executed. */
     private boolean cut;
   }
 
@@ -138,7 +138,7 @@ public final class Clients {
     return Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1);
   }
 
-  /** From now on, open requests may fail. */
+  /** From now on, in-flight requests may fail. */
   public void stopping() {
     stopping = true;
   }
@@ -211,7 +211,7 @@ public final class Clients {
     }
   }
 
-  /** Half of them are aligned to 4 KiB, and a quarter is at the begin of the volume. */
+  /** Half of the ranges are aligned to 4 KiB, and a quarter are at the start of the volume. */
   private Sectors some(int bytesMax) {
     int grain = random.nextBoolean() ? 8 : 1;
     int many = 1 + random.nextInt(Math.max(1, bytesMax / SECTOR / grain));
@@ -226,7 +226,7 @@ public final class Clients {
     return new Sectors(from, from + 8);
   }
 
-  /** So the log writer may write each of them before the flush. */
+  /** Waits after each write, so that the log writer may write it before the flush. */
   private void writeAndFlush() throws InterruptedException {
     for (int many = 1 + random.nextInt(2); many > 0; many--) {
       write();
@@ -269,8 +269,8 @@ public final class Clients {
   }
 
   /**
-   * Repeats a change of another storage. Returns false if this one does not serve the volume any
-   * more.
+   * Mirrors a change from another storage. Returns false if this storage no longer serves the
+   * volume.
    */
   boolean repeat(Change change) throws InterruptedException {
     while (here.underWay >= here.depth) awaitAnswer();
@@ -336,7 +336,7 @@ public final class Clients {
       throw new Violation("9", "extents of %s end at %d".formatted(where, at[0]));
   }
 
-  /** Reads all log that is kept, while it continues. */
+  /** Reads all retained log while it is still being written. */
   private void readLog() {
     LogPosition at = volume.position();
     if (at.oldest() == at.durable()) return;

@@ -1,13 +1,13 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LogHistory;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Session;
 import io.backstay.seam.Time;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Duration;

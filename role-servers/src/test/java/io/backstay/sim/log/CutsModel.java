@@ -1,12 +1,12 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LogHistory;
-import io.backstay.log.LogPosition;
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.Cut;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.Session;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.SessionUuid;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -15,19 +15,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The reported sessions and cuts. They survive the end of any process (rules M1, M2). Their log
+ * The reported sessions and cuts. They survive any process exit or crash (rules M1, M2). Their log
  * also survives until it is released or discarded, which must be recorded (rules L4, L6).
  */
 final class CutsModel {
   /**
-   * @param floor the cut is not earlier than this moment, up to which all requests were
-   *     acknowledged when it was requested
-   * @param ceiling the cut is not later than this moment: there were no later requests when it
+   * @param floor earliest possible moment of the cut: all requests up to it had been acknowledged
+   *     when the cut was requested
+   * @param ceiling latest possible moment of the cut: no later requests had been made when the cut
    *     existed
    */
   private record Known(Cut cut, boolean told, long floor, long ceiling) {}
 
-  /** A requested session, which may begin. */
+  /** A requested session, which may or may not start. */
   private record Asked(
       int number, Optional<SessionUuid> uuid, Optional<Long> firstGid, long floor) {
     boolean is(Session session) {
@@ -124,7 +124,7 @@ final class CutsModel {
     LogPosition before = volume.position();
     LogHistory now = volume.history();
     LogPosition after = volume.position();
-    // A later check has begun meanwhile.
+    // A later check has started meanwhile.
     if (mine != looks) return;
     take(now.session());
     for (Cut cut : now.cuts()) {
@@ -157,7 +157,7 @@ final class CutsModel {
     released = found.firstLsid();
     greatestLsid = Math.max(greatestLsid, found.firstLsid());
     givenUp = false;
-    // When a session begins, all acknowledged writes are on the data device.
+    // When a session starts, all acknowledged writes are on the data device.
     sessionFloor = wish.map(Asked::floor).orElse(0L);
     history.flushed(sessionFloor);
   }
@@ -189,7 +189,7 @@ final class CutsModel {
     }
   }
 
-  /** All known cuts must exist, except those that are not needed any more. */
+  /** All known cuts must exist, except those that are no longer needed. */
   private void requireAll(LogHistory now) {
     Session here = now.session();
     for (Known known : cuts.values()) {
@@ -224,7 +224,7 @@ final class CutsModel {
               .formatted(at.oldest(), released));
   }
 
-  /** After a start, no cut by size may be missing (rule M1). */
+  /** After a start, no size-triggered cut may be missing (rule M1). */
   void requireSizeCuts(LoggedVolume volume) {
     LogHistory now = volume.history();
     if (!now.isProtected()) return;

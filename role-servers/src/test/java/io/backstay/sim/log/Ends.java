@@ -12,7 +12,7 @@ final class Ends {
     STOP
   }
 
-  /** Operations at which an end is most likely to find errors. */
+  /** Operations at which a crash is most likely to expose bugs. */
   private static final List<String> MOMENTS =
       List.of(
           "flush " + LogWorld.LOG,
@@ -30,7 +30,7 @@ final class Ends {
           "sync",
           "share ");
 
-  /** Number of log flushes by a start after a loss of power. */
+  /** Number of log flushes during startup after a power loss. */
   private static final int START_FLUSHES = 4;
 
   private final RandomGenerator random;
@@ -55,16 +55,16 @@ final class Ends {
     after = -1;
   }
 
-  /** A clean stop comes only when the process wants it. */
+  /** A clean stop happens only when the process chooses. */
   void inOrder(End how) {
     after = -1;
     end = how;
   }
 
-  /** Often so early that the process dies during its start. */
+  /** Schedules the end, often so early that the process dies during startup. */
   void plan(Circumstances.Asking clients) {
     if (clients == Circumstances.Asking.ALONE && random.nextInt(8) > 0) {
-      // One of the client's first flushes, after those of the start.
+      // One of the client's first flushes, after the startup flushes.
       losePower(START_FLUSHES + random.nextInt(4));
       return;
     }

@@ -6,13 +6,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The moments of a volume for each process: the begin and the possible ends. */
+/** A volume's moments for each process: where the process started and where it may have ended. */
 final class Lives {
   /**
-   * @param base the volume's data at its begin
+   * @param base the volume's data when the process started
    * @param floor the promised moment when it ended
-   * @param latest the next process found no later moment
-   * @param end moment after all requests; the next process begins with it
+   * @param latest the latest moment that the next process could have found
+   * @param end the moment after all requests; the next process starts from it
    */
   record Life(long begin, long[] base, long floor, long latest, long end) {}
 
@@ -22,19 +22,19 @@ final class Lives {
     past.add(new Life(begin, base, floor, latest, end));
   }
 
-  /** The ended process of this moment; empty for the current one. */
+  /** The past process that this moment belongs to; empty for the current one. */
   Optional<Life> at(long moment) {
     return past.stream().filter(life -> life.begin <= moment && moment < life.end).findFirst();
   }
 
-  /** The ended processes with any of these moments, including both ends. */
+  /** The past processes that contain any moment in this range, inclusive. */
   List<Life> between(long first, long last) {
     return past.stream().filter(life -> life.begin <= last && life.latest >= first).toList();
   }
 
   /**
-   * This moment, and the begins of later processes that may have continued from it: those without
-   * later promised changes in between.
+   * This moment, and the starting moments of later processes that may have resumed from it, that
+   * is, those with no promised changes in between.
    */
   Set<Long> continuations(long moment) {
     Set<Long> all = new TreeSet<>(List.of(moment));

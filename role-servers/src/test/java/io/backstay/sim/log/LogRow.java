@@ -13,16 +13,16 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The log of a session from its first cut on, as far as it was read: the possible moments of the
- * volume, and the result of applying it to the image at the first cut.
+ * The log of a session from its first cut on, as far as it has been read: the possible moments of
+ * the volume, and the result of applying it to the image at the first cut.
  *
- * <p>The log has exactly the requests in their order, except those that were lost at the end of a
- * process. So after one or two records, few possible moments are left, usually one.
+ * <p>The log has exactly the requests in their order, except those that were lost when a process
+ * ended. So after one or two records, few possible moments are left, usually one.
  */
 final class LogRow {
   /**
-   * If there are more possible moments, they are not compared with the image: too little log was
-   * read.
+   * With more possible moments than this, too little log has been read, and they are not compared
+   * with the image.
    */
   private static final int STATES_MAX = 16;
 
@@ -34,7 +34,7 @@ final class LogRow {
   private final BitSet changed = new BitSet();
   private final long[] contents;
 
-  /** Begins at one of these moments, including both ends. */
+  /** Starts at a moment in this range, inclusive. */
   LogRow(VolumeHistory history, long first, long last) {
     this.history = history;
     this.contents = new long[history.sectorsMax()];
@@ -90,8 +90,8 @@ final class LogRow {
   }
 
   /**
-   * Called at a cut: the log so far must give the volume at one of these moments, and at this time
-   * (rules M1, M4).
+   * Called at a cut: the log so far must reproduce the volume at one of these moments, and at this
+   * time (rules M1, M4).
    */
   void at(Cut cut, long floor, long ceiling, OptionalLong nanos) {
     Set<State> fitting = new LinkedHashSet<>();

@@ -10,27 +10,30 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Random simulations of one logged volume: invariants 1, 2 and 6 of the design, by rule L1, rule
- * L2, rule L3, rule L4, rule L5, rule L6, rule L7, rule L9, rule M1, rule M2 and rule M4. All seeds
- * run only with {@code --long}.
+ * Random simulations of one logged volume: invariants 1, 2 and 6 of the design, covering rule L1,
+ * rule L2, rule L3, rule L4, rule L5, rule L6, rule L7, rule L9, rule M1, rule M2 and rule M4. All
+ * seeds run only with {@code --long}.
  */
 @Slow
 class LogSimulationTest {
   private static final int IN_FIXED_SET = 250;
   private static final int SEEDS = 100_000;
 
-  /** Other seeds than those of {@code ./backstay simulate}, so that both together find more. */
+  /**
+   * Different seeds from those of {@code ./backstay simulate}, so that the two together find more
+   * bugs.
+   */
   private static final long FIRST = 1_000_000;
 
   @Sampled
   @Test
-  void whateverEndsAProcessNothingThatWasPromisedIsLost() {
+  void noGuaranteedWriteIsLostHoweverAProcessDies() {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(LogSimulationTest::live);
   }
 
   @Extra
   @Test
-  void theSameSeedIsTheSameWorldBitForBit() {
+  void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 1; seed <= 20; seed++) {
       LogResult once = live(seed);
       LogResult again = live(seed);

@@ -1,11 +1,6 @@
 package io.backstay.sim.log;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.log.LogSettings;
-import io.backstay.log.LoggedVolume;
-import io.backstay.log.TailDamagedException;
-import io.backstay.log.TailMissingException;
-import io.backstay.log.VolumeParts;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.seam.Time;
 import io.backstay.sim.DirectMemory;
@@ -15,6 +10,11 @@ import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
 import io.backstay.sim.TracedLog;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.TailDamagedException;
+import io.backstay.storage.log.TailMissingException;
+import io.backstay.storage.log.VolumeParts;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,12 +26,12 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * A machine with one logged volume, from one seed.
+ * A host with one logged volume, from one seed.
  *
  * <pre>
- *   life after life:  the volume is opened          the process dies, or the power goes,
- *                     what it holds is compared     at any operation of its devices
- *                     clients write, flush, trim    or its memory, or it stops in order
+ *   life after life:  the volume is opened          the process dies, or the power fails,
+ *                     its contents are compared     at any operation of its devices
+ *                     clients write, flush, trim    or its memory, or it stops cleanly
  *   the last one:     nothing goes wrong any more
  * </pre>
  */
@@ -140,7 +140,7 @@ public final class LogWorld implements Clients.Ground {
         DirectMemory.keepFree();
       }
     } catch (Throwable e) {
-      // Any exception counts as an error found with this seed.
+      // Any exception counts as a bug found with this seed.
       failure = Optional.of(e);
     } finally {
       scheduler.abandonAll();
@@ -289,7 +289,7 @@ public final class LogWorld implements Clients.Ground {
     if (random.nextInt(8) == 0 && !lostPower) losePowerOfNobody();
   }
 
-  /** The machine loses power while no process is running. */
+  /** The host loses power while no process is running. */
   private void losePowerOfNobody() {
     say("the power goes");
     tally.powerLosses++;

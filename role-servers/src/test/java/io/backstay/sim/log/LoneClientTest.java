@@ -2,10 +2,6 @@ package io.backstay.sim.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.log.LogSettings;
-import io.backstay.log.LoggedVolume;
-import io.backstay.log.PartsOnDisk;
-import io.backstay.log.VolumeParts;
 import io.backstay.nbd.Export;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
@@ -13,6 +9,10 @@ import io.backstay.sim.SeededScheduler;
 import io.backstay.sim.SimulatedProcess;
 import io.backstay.sim.SimulatedTime;
 import io.backstay.sim.Trace;
+import io.backstay.storage.log.LogSettings;
+import io.backstay.storage.log.LoggedVolume;
+import io.backstay.storage.log.PartsOnDisk;
+import io.backstay.storage.log.VolumeParts;
 import io.backstay.twin.MemoryDisk;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -22,9 +22,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A client that flushes after each write. Its log is written before the flush request. Durable log
- * is collected before it is applied, so that the client gets more processor time. But no request
- * ever waits for this. Devices take no time in this test, so the elapsed time is the sum of all
- * waits.
+ * is batched before it is applied, to leave the client more processor time, but no request ever
+ * waits for this. Devices take no time in this test, so the elapsed time is the sum of all waits.
  */
 class LoneClientTest {
   private static final int SEEDS = 30;
@@ -120,7 +119,7 @@ class LoneClientTest {
   }
 
   @Test
-  void itsLogIsWrittenBeforeTheFlushIsAskedFor() {
+  void aLoneClientsLogIsWrittenBeforeItRequestsAFlush() {
     tell(ground -> {
       for (int block = 0; block < 3; block++) {
         ground.write(block);
@@ -154,7 +153,7 @@ class LoneClientTest {
   }
 
   @Test
-  void whoNeedsTheMemoryOfWhatIsGatheredDoesNotWaitForMore() {
+  void batchedWritesAreAppliedImmediatelyWhenTheirMemoryIsNeeded() {
     tell(ground -> {
       long begin = ground.time.nanos();
       ground.write(1);
@@ -166,7 +165,7 @@ class LoneClientTest {
   }
 
   @Test
-  void aVolumeThatStopsDoesNotWaitForMore() {
+  void aStoppingVolumeDoesNotWaitForMoreWrites() {
     tell(ground -> {
       ground.write(1);
       ground.flush();

@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
- * A software RAID 1 with two storages: all requests to one of them are repeated at the other one,
- * in the same order. After one was offline, the differences are copied.
+ * A software RAID 1 with two storages: every request to one is repeated at the other, in the same
+ * order. After one has been offline, the differences are copied.
  */
 public final class Mirror {
   private final VolumeHistory first;
@@ -29,9 +29,9 @@ public final class Mirror {
   }
 
   /**
-   * Repeats all later requests to the first storage.
+   * Mirrors all later requests to the first storage onto the second.
    *
-   * @param clients clients of the second one
+   * @param clients the clients of the second storage
    */
   public void bring(Clients clients) throws InterruptedException {
     if (mayDiffer) copy(clients);
@@ -56,7 +56,7 @@ public final class Mirror {
     }
   }
 
-  /** A change with the same data at the same place. */
+  /** A change with the same data at the same position. */
   private Change same(long number, int from, int to) {
     return new Change(number, from, to, number == 0, second.asked(), clock.getAsLong());
   }

@@ -39,14 +39,12 @@ final class Mishaps {
     return fullDisks;
   }
 
-  /** Whether a fault in this process may let requests fail. */
+  /** Whether a fault in this process may cause requests to fail. */
   boolean mayFail() {
     return felt;
   }
 
-  /**
-   * Perhaps causes another fault. Returns its maximum duration in nanoseconds; 0 if there is none.
-   */
+  /** May inject another fault. Returns its maximum duration in nanoseconds; 0 if there is none. */
   long maybe() {
     if (random.nextDouble() >= perRequest) return 0;
     switch (random.nextInt(8)) {
@@ -101,7 +99,7 @@ final class Mishaps {
     disk.capacity(Long.MAX_VALUE);
   }
 
-  /** Called for a new process. Sometimes devices still fail. */
+  /** Called for a new process. Sometimes the devices keep failing. */
   void nextLife() {
     if (acting && random.nextInt(3) == 0) return;
     end();

@@ -2,7 +2,7 @@ package io.backstay.sim.log;
 
 import io.backstay.sim.log.VolumeHistory.Stretch;
 
-/** Finds the moments of a history that belong to a time. */
+/** Finds the moments of a history that correspond to a given time. */
 public final class Moments {
   private Moments() {}
 

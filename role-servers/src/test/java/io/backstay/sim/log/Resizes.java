@@ -1,12 +1,12 @@
 package io.backstay.sim.log;
 
-import io.backstay.log.LoggedVolume;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Time;
 import io.backstay.sim.Violation;
+import io.backstay.storage.log.LoggedVolume;
 import io.backstay.twin.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,9 +17,9 @@ import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
 /**
- * Enlarges the volume in some worlds (rule L9): normally; only the data device; only the size,
- * which is refused; or with a device that another program has enlarged, with old data after the
- * former end. The process may die at any operation.
+ * Enlarges the volume in some worlds (rule L9), in one of four ways: normally; only the data
+ * device; only the size, which is refused; or with a device that another program has enlarged,
+ * leaving stale data past the previous end. The process may die at any operation.
  */
 final class Resizes {
   /** Maximum growth in blocks of 4 KiB, in one step and in total. */
@@ -32,7 +32,7 @@ final class Resizes {
   private final LogWorld world;
   private final MemoryDisk disk;
 
-  /** Its own random source, so that a world without growth is the same as without this class. */
+  /** A separate random source, so that this class does not affect worlds without growth. */
   private final RandomGenerator random;
 
   private final boolean possible;
@@ -71,12 +71,16 @@ final class Resizes {
     maker.devices().create(LogWorld.DATA, bytes).close();
   }
 
-  /** Whether the process ends before this operation. Only the thread that resizes counts. */
+  /**
+   * Whether the process ends before this operation. Only operations of the resizing thread count.
+   */
   boolean isAt() {
     return at != null && at.equals(Thread.currentThread()) && left-- == 0;
   }
 
-  /** Whether another program does this. Then it happens at once and without faults. */
+  /**
+   * Whether another program is doing the resize. If so, it happens instantly and without faults.
+   */
   boolean isOutside() {
     return outside;
   }
@@ -195,7 +199,7 @@ final class Resizes {
     return look(device -> device.sizeBytes());
   }
 
-  /** Makes the device longer, durably. The new part has old data. */
+  /** Extends the device durably. The new part contains stale data. */
   private void administratorLengthens(long bytes) {
     look(device -> {
       long end = (device.remeasure() + BLOCK_BYTES - 1) & -BLOCK_BYTES;

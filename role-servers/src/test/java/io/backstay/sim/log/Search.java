@@ -23,7 +23,7 @@ final class Search {
   }
 
   /**
-   * @param changes beginning with the first one of this process
+   * @param changes the changes, starting with the first one of this process
    */
   void through(Lives.Life life, Iterator<Change> changes) {
     long until = Math.min(last, life.latest());
@@ -46,8 +46,8 @@ final class Search {
 
   private void add(long moment) {
     if (moment < first || moment > last) return;
-    boolean goesOn = !found.isEmpty() && found.getLast().last() >= moment - 1;
-    if (goesOn) found.add(new Stretch(found.removeLast().first(), moment));
+    boolean continues = !found.isEmpty() && found.getLast().last() >= moment - 1;
+    if (continues) found.add(new Stretch(found.removeLast().first(), moment));
     else found.add(new Stretch(moment, moment));
   }
 }

@@ -14,9 +14,7 @@ final class Stalls {
 
   private final SeededScheduler scheduler;
 
-  /**
-   * Its own random source, so that a world without slow devices is the same as without this class.
-   */
+  /** A separate random source, so that this class does not affect worlds without slow devices. */
   private final RandomGenerator random;
 
   private final boolean possible;
@@ -27,7 +25,7 @@ final class Stalls {
     this.possible = random.nextInt(4) == 0;
   }
 
-  /** Called before an operation, by its own thread. */
+  /** Called before an operation, on the thread that performs it. */
   void before(String operation) {
     if (!possible) return;
     boolean slow = operation.startsWith("read ") && operation.endsWith(LogWorld.LOG);

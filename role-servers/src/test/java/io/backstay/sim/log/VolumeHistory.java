@@ -15,11 +15,11 @@ import java.util.function.LongSupplier;
 /**
  * The requests to a volume, and the possible data of each sector.
  *
- * <p><b>Bytes.</b> Each written sector gets data that identify the change and the sector, so their
+ * <p><b>Bytes.</b> Each written sector gets data that identifies the change and the sector, so its
  * origin is always known. Zeroes may come from any discard.
  *
  * <p><b>Moments.</b> The log has one order. So after a crash, a volume has the data of one moment,
- * counted in changed sectors. Each sector shows at which moments it had its current data. There
+ * counted in changed sectors. Each sector's content shows which moments are possible for it. There
  * must be a moment that fits all sectors, and it must not be earlier than the promised one
  * (invariants 1 and 2).
  */
@@ -30,7 +30,7 @@ public final class VolumeHistory {
   /** A range of moments, including both ends. */
   public record Stretch(long first, long last) {}
 
-  /** A read request. It must return all writes that were acknowledged before. */
+  /** A read request. It must return all writes that were acknowledged before it. */
   record Reading(int from, int to, int[] seen) {}
 
   private final long[] base;
@@ -64,7 +64,7 @@ public final class VolumeHistory {
     return sectors;
   }
 
-  /** The number of sectors of an image. Those that the volume does not have yet are zero. */
+  /** The number of sectors in an image. Sectors past the volume's current end are zero. */
   int sectorsMax() {
     return base.length;
   }
@@ -76,7 +76,7 @@ public final class VolumeHistory {
     sizesAsked.add((int) (bytes / SECTOR_BYTES));
   }
 
-  /** Called when a client sees this size: it must stay. */
+  /** Called when a client sees this size, which must then persist. */
   void sizeFound(long bytes) {
     int found = (int) (bytes / SECTOR_BYTES);
     if (found < sectors || found > sectors && !sizesAsked.contains(found))
@@ -132,7 +132,7 @@ public final class VolumeHistory {
     return now;
   }
 
-  /** The argument for {@link #flushed} when the flush that begins now is acknowledged. */
+  /** The argument for {@link #flushed} when the flush that starts now is acknowledged. */
   public long flushing() {
     return acknowledged;
   }
@@ -276,7 +276,7 @@ public final class VolumeHistory {
     return search.found();
   }
 
-  /** The differences between this image and the volume at a moment, for people. */
+  /** The differences between this image and the volume at a moment, in readable form. */
   public String differences(long[] image, long moment) {
     long[] was = imageAt(moment);
     List<String> some = new ArrayList<>();
@@ -301,12 +301,12 @@ public final class VolumeHistory {
 
   // ---- data after a crash
 
-  /** After the death of a process, all acknowledged writes must exist. */
+  /** After a process crash, all acknowledged writes must be present. */
   public void foundAfterDeath(ByteBuffer volume) {
     collapse(volume, Math.max(acknowledged, durable), "acknowledged");
   }
 
-  /** After a loss of power, all flushed writes must exist. */
+  /** After a power loss, all flushed writes must be present. */
   public void foundAfterPowerLoss(ByteBuffer volume) {
     collapse(volume, durable, "flushed");
   }
@@ -382,7 +382,7 @@ public final class VolumeHistory {
     return found == 0 ? "zeroes" : "write " + found;
   }
 
-  /** Number of the write whose data are there; 0 for zeroes. */
+  /** Number of the write whose data is there; 0 for zeroes. */
   public static long numberIn(ByteBuffer bytes, int index, int sector) {
     int at = index * SECTOR_BYTES;
     long number = bytes.getLong(at);

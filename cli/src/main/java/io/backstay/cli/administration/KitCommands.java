@@ -1,0 +1,290 @@
+package io.backstay.cli.administration;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.host.LocalGroup;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupFiles;
+import io.backstay.host.group.KitCopies;
+import io.backstay.host.group.OwnDirectory;
+import io.backstay.host.group.RemovedSince;
+import io.backstay.host.join.CopiesElsewhere;
+import io.backstay.host.join.TakeOver;
+import io.backstay.host.kit.KeptFile;
+import io.backstay.host.kit.KitKey;
+import io.backstay.host.kit.Passphrase;
+import io.backstay.host.kit.RecoveryKit;
+import io.backstay.host.supervisor.LostCatalog;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.Console;
+import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code kit write | restore}. */
+@Command(
+    name = "kit",
+    description =
+        "Save the keys and the configuration of the group in one encrypted file, the recovery"
+            + " kit. If this host is lost, the group's data is unusable without these keys. Store"
+            + " the file elsewhere. Each archive also stores a copy.",
+    footer = {
+      "  backstay kit write /media/usb/backstay.kit",
+      "  backstay kit restore backstay.kit"
+    })
+public final class KitCommands {
+  private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+  private KitCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new KitCommands())
+        .addSubcommand(new Write().in(shell))
+        .addSubcommand(new Restore().in(shell));
+  }
+
+  abstract static class Kit extends ShellCommand {
+    @Option(
+        names = "--passphrase-file",
+        paramLabel = "FILE",
+        description =
+            "File whose first line is the passphrase. Default: prompt for the" + " passphrase.")
+    private Path passphraseFile;
+
+    char[] passphrase(String attempted) throws IOException, RefusedException {
+      char[] typed = null;
+      if (passphraseFile != null) {
+        typed = Files.readAllLines(passphraseFile).stream().findFirst().orElse("").toCharArray();
+      } else {
+        Console console = shell.answers() ? System.console() : null;
+        if (console != null) typed = console.readPassword("Recovery kit passphrase: ");
+      }
+      if (typed != null) return typed;
+      throw new RefusedException(
+          Refusal.of(RefusalCode.BAD_INPUT, "no passphrase was provided")
+              .attempted(attempted)
+              .next("add --passphrase-file FILE"));
+    }
+  }
+
+  /**
+   * @param path path of the kit
+   * @param files number of files in the kit; for a restore, the number that were missing from the
+   *     group's directory
+   * @param archives archives that received a copy of the kit
+   * @param until set only by a restore; any removal from the group after this time is undone
+   * @param removed servers and volumes in the kit that have since been removed
+   */
+  record Answer(
+      String path,
+      int files,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> archives,
+      @JsonInclude(JsonInclude.Include.NON_NULL) Instant until,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> removed) {}
+
+  @Command(
+      name = "write",
+      description =
+          "Write the recovery kit. The archives store copies with this passphrase and get a"
+              + " new copy whenever the group changes.",
+      footer = "  backstay kit write /media/usb/backstay.kit")
+  static final class Write extends Kit {
+    @Parameters(paramLabel = "FILE", description = "The file to write.")
+    private Path file;
+
+    @Override
+    public Integer call() throws Exception {
+      GroupFile here = shell.localGroup().read();
+      // Only the first host can write a usable kit. A kit from another host would overwrite the
+      // valid one at the local archives.
+      if (!here.isOfFirstHost())
+        throw new RefusedException(
+            Refusal.of(
+                    RefusalCode.WRONG_STATE, "the group's keys are stored only on the first host")
+                .attempted("write a recovery kit")
+                .next("ssh %s backstay kit write FILE".formatted(here.catalog().host())));
+      if (Files.exists(file))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
+                .attempted("write a recovery kit")
+                .next("choose a new file name; the older kit remains usable"));
+      Path group = shell.layout().directory();
+      KitKey key = KitKey.of(strongPassphrase(), shell.time().random());
+      RecoveryKit kit = RecoveryKit.of(group, shell.time().now());
+      byte[] content = kit.encrypted(key, shell.time().random());
+      // Open the file only once: if another user owns the directory, the file could be swapped for
+      // a link at any moment.
+      var how =
+          Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+      try (var out = Channels.newOutputStream(Files.newByteChannel(file, how, OWNER_ONLY))) {
+        out.write(content);
+      }
+      // Store the key first: the supervisor overwrites any kit that does not match the stored key.
+      key.write(group);
+      List<String> archives = new KitCopies(shell.layout(), shell.time()).write(content);
+      Answer answer = new Answer(file.toString(), kit.files().size(), archives, null, List.of());
+      shell.output().object(answer, () -> text(answer));
+      return 0;
+    }
+
+    private char[] strongPassphrase() throws IOException, RefusedException {
+      char[] chosen = passphrase("write " + file);
+      Optional<String> weakness = Passphrase.weakness(chosen);
+      if (weakness.isEmpty()) return chosen;
+      throw new RefusedException(
+          Refusal.of(RefusalCode.BAD_INPUT, weakness.get())
+              .attempted("write " + file)
+              .next("choose four or more unrelated words"));
+    }
+
+    private static String text(Answer answer) {
+      String kit =
+          "%s contains the group's keys. Store this file on another host, and remember the passphrase"
+              .formatted(answer.path());
+      return answer.archives().isEmpty()
+          ? kit
+          : kit + "\ncopies: on the disks of " + String.join(", ", answer.archives());
+    }
+  }
+
+  @Command(
+      name = "restore",
+      description =
+          "Restore missing and damaged keys and configuration to the group's directory. Other"
+              + " files are left unchanged. If the group's first host is lost, run this on the host"
+              + " of the group that should take over. Then run 'backstay recover run'.",
+      footer = "  backstay kit restore /media/usb/backstay.kit")
+  static final class Restore extends Kit {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "FILE",
+        description =
+            "The recovery kit. If a newer kit with the same passphrase is found on an archive's"
+                + " disk (under 'servers' in the group's directory), that kit is used instead.")
+    private Path file;
+
+    private record Opened(Path path, KitKey key, RecoveryKit kit) {}
+
+    @Override
+    public Integer call() throws Exception {
+      OwnDirectory.require(
+          shell.layout().directory()); // The group's keys will be written to this directory.
+      Opened newest = newest();
+      requireSameGroup(newest.kit());
+      boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
+      boolean takesOver = TakeOver.isPossible(shell.layout());
+      if (isNewPlace || takesOver)
+        new CopiesElsewhere(shell.time()).fetch(newest.kit(), shell.layout());
+      RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
+      RecoveryKit kit = since.outOf(newest.kit());
+      int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);
+      if (isNewPlace)
+        new LostCatalog(shell.layout(), GroupFile.read(shell.layout()))
+            .beginAgain(shell.time().now());
+      newest.key().write(shell.layout().directory());
+      List<String> removed =
+          Stream.concat(since.servers().stream(), since.volumes().stream()).toList();
+      // In other cases the group keeps its server list, so removed servers stay removed.
+      Instant until = isNewPlace || takesOver ? since.until() : null;
+      Answer answer = new Answer(newest.path().toString(), missing, List.of(), until, removed);
+      shell.output().object(answer, () -> text(answer));
+      return 0;
+    }
+
+    private static String text(Answer answer) {
+      List<String> lines = new ArrayList<>();
+      lines.add("restored %d missing files from %s".formatted(answer.files(), answer.path()));
+      if (!answer.removed().isEmpty())
+        lines.add(
+            "not restored because they have since been removed: "
+                + String.join(", ", answer.removed()));
+      if (answer.until() != null)
+        lines.add(
+            "servers, volumes and approved paths that were removed after %s have reappeared; check 'backstay server list' and 'backstay volume list'"
+                .formatted(answer.until().truncatedTo(ChronoUnit.SECONDS)));
+      lines.add("next: backstay recover run");
+      return String.join(System.lineSeparator(), lines);
+    }
+
+    /** An older kit may contain obsolete files, such as those of a removed server (rule U11). */
+    private int restoreFiles(RecoveryKit kit, boolean isNewPlace) throws IOException {
+      Path group = shell.layout().directory();
+      if (isNewPlace) return kit.restore(group).size();
+      return kit.restore(group, new GroupFiles(shell.layout()).missing()).size();
+    }
+
+    private int takeOver(RecoveryKit kit, KitKey key)
+        throws IOException, InterruptedException, RefusedException {
+      LocalGroup group = shell.localGroup();
+      return new TakeOver(shell.layout(), group.processes(), kit, shell.time())
+          .run(key, group.connection(), shell::note);
+    }
+
+    private void requireSameGroup(RecoveryKit kit) throws IOException, RefusedException {
+      if (!KeptFile.isWhole(shell.layout().groupFile())) return;
+      String here = GroupFile.read(shell.layout()).group();
+      if (kit.group().equals(here)) return;
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_GROUP, "the recovery kit belongs to another group")
+              .attempted("restore the files of " + shell.layout().directory())
+              .found(
+                  "a kit for %s, but this directory contains group %s".formatted(kit.group(), here))
+              .next("use the kit for this group, or choose another directory with --dir"));
+    }
+
+    private Opened newest() throws IOException, RefusedException {
+      List<Path> files = new ArrayList<>(KitCopies.files(shell.layout()));
+      if (file != null) files.addFirst(file);
+      if (files.isEmpty())
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "no recovery kit was found")
+                .attempted("find a recovery kit on an archive's disk")
+                .found("none in %s/*".formatted(shell.layout().servers()))
+                .next(
+                    "mount an archive's disk there, or specify the kit file: backstay kit"
+                        + " restore FILE"));
+      char[] passphrase = passphrase("read " + files.getFirst());
+      List<Opened> opened = new ArrayList<>();
+      Optional<RefusedException> refused = Optional.empty();
+      for (Path one : files) {
+        try {
+          byte[] content = Files.readAllBytes(one);
+          KitKey key = RecoveryKit.key(content, passphrase);
+          Opened ownOpened = new Opened(one, key, RecoveryKit.decrypted(content, key));
+          boolean isSameGroup =
+              opened.isEmpty() || ownOpened.kit().group().equals(opened.getFirst().kit().group());
+          if (isSameGroup) opened.add(ownOpened);
+        } catch (RefusedException e) {
+          // If the user specified this kit, do not fall back: other kits may belong to another
+          // group.
+          if (one.equals(file)) throw e;
+          if (refused.isEmpty()) refused = Optional.of(e);
+        }
+      }
+      return opened.stream()
+          .max(Comparator.comparing(one -> one.kit().made()))
+          .orElseThrow(refused::orElseThrow);
+    }
+  }
+}

@@ -1,0 +1,393 @@
+package io.backstay.cli.command;
+
+import static io.backstay.cli.terminal.Quantity.bytes;
+import static io.backstay.cli.terminal.Quantity.seconds;
+import static io.backstay.cli.terminal.Quantity.time;
+
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.model.Names;
+import io.backstay.model.WorkResult;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.DurationText;
+import io.backstay.policy.PointSource;
+import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.Apply;
+import io.backstay.workflow.ChangePrimary;
+import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.DeletePoint;
+import io.backstay.workflow.Drain;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.Heal;
+import io.backstay.workflow.Merge;
+import io.backstay.workflow.Recover;
+import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.Replicate;
+import io.backstay.workflow.Resize;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.RestoreDrill;
+import io.backstay.workflow.RestoreSource;
+import io.backstay.workflow.Retain;
+import io.backstay.workflow.SetRetention;
+import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.Snapshot;
+import io.backstay.workflow.SwitchTarget;
+import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.Undelete;
+import io.backstay.workflow.VerifyRestore;
+import io.backstay.workflow.VerifySource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** Formats the results of runs as human-readable text. */
+public final class ResultTexts {
+  private ResultTexts() {}
+
+  /** Empty if the result type has no text format. */
+  public static Optional<String> of(Object result) {
+    return Optional.ofNullable(
+        switch (result) {
+          case AddVolume.Result r -> text(r);
+          case Apply.Result r ->
+              "%s: gid %d is now the oldest point on %s; %d diffs applied, %d points destroyed, %s freed, %s"
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      r.archive(),
+                      r.diffs(),
+                      r.pointsDestroyed(),
+                      bytes(r.bytesFreed()),
+                      seconds(r.seconds()));
+          case ChangePrimary.Result r -> text(r);
+          case ChangeStandby.Result r when r.removed() ->
+              "%s: %s is no longer a standby%s"
+                  .formatted(r.volume(), r.storage(), optional("; its data is in %s", r.device()));
+          case ChangeStandby.Result r ->
+              "%s: %s is now a standby, with its data in %s; the target is %s"
+                  .formatted(r.volume(), r.storage(), r.device(), r.target());
+          case ClearVolume.Result r -> text(r, "");
+          case DeletePoint.Result r when r.recoverableUntil() == null ->
+              "%s: point %d destroyed, %s freed"
+                  .formatted(r.volume(), r.gid(), bytes(r.bytesFreed()));
+          case DeletePoint.Result r ->
+              "%s: point %d deleted, recoverable until %s; to recover it: backstay undelete %1$s --gid %2$d"
+                  .formatted(r.volume(), r.gid(), time(r.recoverableUntil()));
+          case Drain.Result r -> text(r);
+          case ForEachVolume.Result r -> text(r);
+          case FullBackup.Result r ->
+              "%s: gid %d is restorable; it contains the volume as of %s (%s read, %s sent, %s%s)"
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      time(r.time()),
+                      bytes(r.bytesRead()),
+                      bytes(r.bytesSent()),
+                      r.bytesResent() == 0 ? "" : bytes(r.bytesResent()) + " of it resent, ",
+                      seconds(r.seconds()));
+          case HashBackup.Result r ->
+              "%s: gid %d is restorable; it contains the volume as of %s (%s compared, %s sent, %s)"
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      time(r.time()),
+                      bytes(r.bytesCompared()),
+                      bytes(r.bytesSent()),
+                      seconds(r.seconds()));
+          case Heal.Result r when r.healed() == 0 ->
+              "%s: no damage found on %s, %s"
+                  .formatted(r.volume(), r.archive(), seconds(r.seconds()));
+          case Heal.Result r ->
+              "%s: %d damaged blocks replaced with data from %s (%s) on %s, %s"
+                  .formatted(
+                      r.volume(),
+                      r.healed(),
+                      r.from(),
+                      bytes(r.bytesSent()),
+                      r.archive(),
+                      seconds(r.seconds()));
+          case Merge.Result r ->
+              "%s: merged %d diffs (gid %d to %d) on %s into %d (%s, previously %s); %d points destroyed, %s"
+                  .formatted(
+                      r.volume(),
+                      r.diffsBefore(),
+                      r.fromGid(),
+                      r.toGid(),
+                      r.archive(),
+                      r.diffsAfter(),
+                      bytes(r.bytesAfter()),
+                      bytes(r.bytesBefore()),
+                      r.pointsDestroyed(),
+                      seconds(r.seconds()));
+          case Recover.Result r -> text(r);
+          case RecoverRaft.Result r -> text(r);
+          case Replicate.Result r -> text(r);
+          case Resize.Result r ->
+              "%s: %s, %s"
+                  .formatted(
+                      r.volume(),
+                      bytes(r.sizeBytes()),
+                      r.sizeBytes() == r.formerBytes()
+                          ? "as before"
+                          : "was " + bytes(r.formerBytes()));
+          case Restore.Result r -> text(r);
+          case RestoreDrill.Result r ->
+              "%s: gid %d from %s (%s) was restored in %s and verified, %s compared. The point was %s old. The copy was deleted."
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      r.archive(),
+                      time(r.time()),
+                      seconds(r.seconds()),
+                      bytes(r.bytesCompared()),
+                      DurationText.text((long) r.ageSeconds()));
+          case RestoreSource.Result r -> text(r);
+          case Retain.Result r ->
+              "%s: %d points removed from %s, %d remaining"
+                  .formatted(r.volume(), r.removed(), r.archive(), r.kept());
+          case SetRetention.Result r ->
+              "%s: the new policy is set on %s; to see what it will remove: backstay retain %1$s --archive %2$s --dry-run"
+                  .formatted(r.volume(), r.archive());
+          case SetVolume.Result r when r.changes().isEmpty() ->
+              r.volume() + ": nothing changed; the volume already has these settings";
+          case SetVolume.Result r ->
+              r.changes().stream()
+                  .map(change ->
+                      "%s: %s %s, was %s"
+                          .formatted(r.volume(), change.setting(), change.to(), change.from()))
+                  .collect(Collectors.joining("\n"));
+          case Snapshot.Result r ->
+              "%s: gid %d, %s%s, %s"
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      time(r.time()),
+                      optional(", %s", r.label()),
+                      r.restorable()
+                          ? "restorable at " + r.archive()
+                          : "on its way to the archive");
+          case SwitchTarget.Result r when r.target().equals(r.before()) ->
+              "%s: %s is already the target".formatted(r.volume(), r.target());
+          case SwitchTarget.Result r ->
+              "%s: the target is now %s, and %s is the standby; %s sent"
+                  .formatted(r.volume(), r.target(), r.before(), bytes(r.bytesSent()));
+          case Synchronize.Result r when r.synchronous() ->
+              "%s: %s has all points up to gid %d and will receive every new change (%s sent)"
+                  .formatted(r.volume(), r.archive(), r.gid(), bytes(r.bytesSent()));
+          case Synchronize.Result r ->
+              "%s: %s keeps its existing points; to send newer ones: backstay replicate %1$s --to %2$s"
+                  .formatted(r.volume(), r.archive());
+          case Undelete.Result r ->
+              "%s: points recovered on %s; %s; to check for remaining problems: backstay doctor %1$s"
+                  .formatted(
+                      r.volume(),
+                      names(r.archives()),
+                      r.trouble() == null
+                          ? r.storage() + " has recovered the volume's data"
+                          : "the volume's data on %s could not be recovered: %s"
+                              .formatted(r.storage(), r.trouble()));
+          case VerifyRestore.Result r ->
+              "%s: gid %d (%s%s) is intact, %s compared, %s"
+                  .formatted(
+                      r.volume(),
+                      r.gid(),
+                      time(r.time()),
+                      gap(r.gapSeconds(), r.gapEvidence()),
+                      bytes(r.bytesCompared()),
+                      seconds(r.seconds()));
+          case VerifySource.Result r ->
+              "%s: %s%s has the same data as the source at gid %d (%s), %s compared, %s%s"
+                  .formatted(
+                      r.volume(),
+                      r.proven() ? "" : "could not prove that ",
+                      r.archive(),
+                      r.gid(),
+                      time(r.time()),
+                      bytes(r.bytesCompared()),
+                      seconds(r.seconds()),
+                      r.proven() ? "" : ": " + r.reason());
+          default -> null;
+        });
+  }
+
+  public static String text(AddVolume.Result r) {
+    return "%s: %s, %s, %s at %s, backed up to %s%s"
+        .formatted(
+            r.volume(),
+            r.kind().word(),
+            bytes(r.sizeBytes()),
+            r.device(),
+            r.storage(),
+            names(r.archives()),
+            r.proxies().isEmpty() ? "" : " through " + names(r.proxies()));
+  }
+
+  private static String text(ChangePrimary.Result r) {
+    if (r.primary().equals(r.before()))
+      return "%s: %s is already the primary archive".formatted(r.volume(), r.primary());
+    boolean hasGap = r.gapSeconds() != null && r.gapSeconds() != 0;
+    return "%s: the primary archive is now %s (was %s)%s"
+        .formatted(
+            r.volume(),
+            r.primary(),
+            r.before(),
+            hasGap
+                ? "; the new primary's newest point was %d s behind the other copies"
+                    .formatted(r.gapSeconds())
+                : "");
+  }
+
+  /**
+   * @param aboutData text to print after the path of the volume's data
+   */
+  public static String text(ClearVolume.Result r, String aboutData) {
+    String destroyed =
+        "%d points destroyed, %s freed".formatted(r.pointsDestroyed(), bytes(r.bytesFreed()));
+    if (Names.isSetAside(r.volume()))
+      return "%s: deleted, %s; the volume itself is unchanged".formatted(r.volume(), destroyed);
+    return "%s: cleared, %s; %s"
+        .formatted(
+            r.volume(),
+            r.recoverableUntil() == null || r.pointsDestroyed() == 0
+                ? destroyed
+                : "%d points deleted, recoverable until %s; to recover them: backstay undelete %s"
+                    .formatted(r.pointsDestroyed(), time(r.recoverableUntil()), r.volume()),
+            r.data() == null
+                ? "the volume was never written to, so no data remains"
+                : "the volume's data is in " + r.data() + aboutData);
+  }
+
+  private static String text(Drain.Result r) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        r.moved().isEmpty()
+            ? "no volumes were moved"
+            : "%d volumes no longer need %s: %s"
+                .formatted(
+                    r.moved().size(), r.server(), names(r.moved().stream().sorted().toList())));
+    r.failed().forEach((volume, why) -> lines.add("! %s: %s".formatted(volume, why)));
+    lines.add(
+        r.failed().isEmpty()
+            ? "no volumes depend on %1$s; next: backstay server remove %1$s".formatted(r.server())
+            : "repeat the command to move the remaining volumes");
+    return String.join("\n", lines);
+  }
+
+  private static String text(ForEachVolume.Result r) {
+    String idle = r.nothingToDo().isEmpty() ? "" : "; nothing to do for " + names(r.nothingToDo());
+    return switch (r.run()) {
+      case "FullBackup", "HashBackup" -> "backed up: " + names(r.done()) + idle;
+      case "Recover" ->
+          "recovered: %s; to check for remaining problems: backstay doctor"
+              .formatted(names(r.done()));
+      default -> null;
+    };
+  }
+
+  private static String text(Recover.Result r) {
+    List<String> lines = new ArrayList<>();
+    r.steps().forEach(step -> lines.add("- " + step));
+    if (r.lost() != null) r.lost().forEach(lost -> lines.add("lost: " + lost));
+    r.left().forEach(left -> lines.add("! " + left));
+    if (lines.isEmpty()) return "no problems found with " + r.volume();
+    lines.add(
+        r.volume()
+            + " is protected again"
+            + (Boolean.TRUE.equals(r.proven())
+                ? "; gid %d matches the source".formatted(r.gid())
+                : ""));
+    return Quantity.times(String.join("\n", lines));
+  }
+
+  private static String text(RecoverRaft.Result r) {
+    Table table = new Table("node", "server", "directory", "former directory");
+    for (RecoverRaft.Node node : r.nodes())
+      table.row(node.address(), node.server(), node.path(), node.old());
+    return String.join(
+        "\n",
+        table.toString(),
+        "",
+        r.complete()
+            ? "All acknowledged changes are in the new directories."
+            : "The last acknowledged changes may be missing.",
+        "Start the cluster software on these hosts now. Never start a node that is not in"
+            + " this list.");
+  }
+
+  private static String text(Replicate.Result r) {
+    if (r.way() == WorkResult.Way.NOTHING)
+      return "%s: %s is already up to date at gid %d".formatted(r.volume(), r.to(), r.gid());
+    String way =
+        switch (r.way()) {
+          case DIFFS -> "their diffs";
+          case BRIDGE -> "the differences";
+          case FULL, NOTHING -> "a full copy";
+        };
+    return "%s: %s now has all points up to gid %d (%d new, copied as %s, %s sent, %s)"
+        .formatted(
+            r.volume(),
+            r.to(),
+            r.gid(),
+            r.points(),
+            way,
+            bytes(r.bytesSent()),
+            seconds(r.seconds()));
+  }
+
+  private static String text(Restore.Result r) {
+    PointSource.Newer newer = r.newer();
+    return "%s at gid %d (%s%s) was restored to %s: %s, %s written, %s"
+            .formatted(
+                r.volume(),
+                r.gid(),
+                time(r.time()),
+                gap(r.gapSeconds(), r.gapEvidence()),
+                r.path(),
+                bytes(r.sizeBytes()),
+                bytes(r.bytesWritten()),
+                seconds(r.seconds()))
+        + (newer == null
+            ? ""
+            : "\n%s has a newer point: gid %d (%s); omit --archive to restore that point"
+                .formatted(newer.archive(), newer.gid(), time(newer.time())))
+        + (r.away() == null ? "" : "\n" + PointSource.words(r.away()));
+  }
+
+  private static String text(RestoreSource.Result r) {
+    boolean canUndo = r.formerGid() != null && r.formerGid() != r.gid();
+    return "%s was restored to gid %d: %s written from %s, %s; protection resumes after a hash backup; to wait for that backup: backstay run wait hash-backup/%1$s"
+            .formatted(
+                r.volume(), r.gid(), bytes(r.bytesWritten()), r.archive(), seconds(r.seconds()))
+        + (canUndo
+            ? "\nto undo the restore: backstay restore %s --in-place --gid %d"
+                .formatted(r.volume(), r.formerGid())
+            : "")
+        + optional(
+            "\nthe previous data is in %s; delete this file when you no longer need it",
+            r.formerCopy());
+  }
+
+  /** Shows the gap if the point is older than the requested time (rule M4). */
+  private static String gap(Double seconds, ChosenPoint.Evidence evidence) {
+    if (seconds == null || seconds == 0) return "";
+    boolean wasQuiet = evidence == ChosenPoint.Evidence.NOTHING_WRITTEN;
+    return String.format(
+        Locale.ROOT,
+        ", %.3f s before the requested time%s",
+        seconds,
+        wasQuiet ? ", with no writes in between" : "");
+  }
+
+  private static String optional(String format, String value) {
+    return value == null ? "" : format.replace("%s", value);
+  }
+
+  private static String names(List<String> names) {
+    return String.join(", ", names);
+  }
+}

@@ -1,0 +1,186 @@
+package io.backstay.cli.command;
+
+import io.backstay.cli.terminal.Output;
+import io.backstay.cli.terminal.OutputFormat;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.GroupClient;
+import io.backstay.host.LocalGroup;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Launch;
+import io.backstay.host.group.Layout;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+
+/** A command's context: common options, streams, environment variables and clock. */
+public final class Shell {
+  private final InputStream in;
+  private final PrintStream out;
+  private final PrintStream err;
+  private final Map<String, String> environment;
+  private final Time time;
+  private OutputFormat format = OutputFormat.TEXT;
+  private Optional<Path> directory = Optional.empty();
+  private Optional<LocalGroup> local = Optional.empty();
+
+  public Shell(
+      InputStream in,
+      PrintStream out,
+      PrintStream err,
+      Map<String, String> environment,
+      Time time) {
+    this.in = in;
+    this.out = out;
+    this.err = err;
+    this.environment = environment;
+    this.time = time;
+  }
+
+  public void format(OutputFormat chosen) {
+    format = chosen;
+  }
+
+  public void directory(Path chosen) {
+    directory = Optional.of(chosen);
+  }
+
+  public Output output() {
+    return new Output(out, err, format);
+  }
+
+  public InputStream in() {
+    return in;
+  }
+
+  public PrintStream out() {
+    return out;
+  }
+
+  public PrintStream err() {
+    return err;
+  }
+
+  public Time time() {
+    return time;
+  }
+
+  /** The user who typed the command, even under sudo. */
+  String user() {
+    return environment.getOrDefault("SUDO_USER", System.getProperty("user.name"));
+  }
+
+  /** The search path for programs. */
+  public String path() {
+    return environment.getOrDefault("PATH", "");
+  }
+
+  /** The value of --dir. */
+  public Optional<Path> chosenDirectory() {
+    return directory;
+  }
+
+  public boolean debugging() {
+    return environment.containsKey("BACKSTAY_DEBUG");
+  }
+
+  public Launch launch() {
+    return Launch.asThisProcess();
+  }
+
+  /** The value of --dir, else BACKSTAY_DIR, else a path below XDG_DATA_HOME or ~/.local/share. */
+  public Layout layout() {
+    return new Layout(directory.or(this::fromEnvironment).orElseGet(this::usual));
+  }
+
+  private Optional<Path> fromEnvironment() {
+    return Optional.ofNullable(environment.get("BACKSTAY_DIR"))
+        .filter(dir -> !dir.isBlank())
+        .map(Path::of);
+  }
+
+  private Path usual() {
+    String share = environment.get("XDG_DATA_HOME");
+    String home = environment.getOrDefault("HOME", System.getProperty("user.home"));
+    Path above = share == null || share.isBlank() ? Path.of(home, ".local/share") : Path.of(share);
+    return above.resolve("backstay");
+  }
+
+  /**
+   * The running group in the directory.
+   *
+   * @throws RefusedException see {@link LocalGroup#running}
+   */
+  public GroupFile group() throws RefusedException, IOException {
+    return localGroup().running();
+  }
+
+  /** Whether stderr is a terminal. */
+  public boolean watched() {
+    return isTerminal(2);
+  }
+
+  /** Whether stdin is a terminal, so that a person can answer questions. */
+  public boolean answers() {
+    return isTerminal(0);
+  }
+
+  /** Whether another program reads stdout. */
+  public boolean isPiped() {
+    return file(1).startsWith("pipe:");
+  }
+
+  private boolean isTerminal(int descriptor) {
+    if ("dumb".equals(environment.get("TERM"))) return false;
+    String file = file(descriptor);
+    return file.startsWith("/dev/pts/") || file.startsWith("/dev/tty");
+  }
+
+  private static String file(int descriptor) {
+    try {
+      return Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  /** The group in the directory, running or not. Stays connected until {@link #disconnect}. */
+  public LocalGroup localGroup() {
+    if (local.isEmpty()) local = Optional.of(openGroup());
+    return local.get();
+  }
+
+  /** Like {@link #localGroup}, but opens separate connections. */
+  LocalGroup openGroup() {
+    return new LocalGroup(
+        layout(),
+        launch(),
+        time,
+        "backstay up" + directory.map(chosen -> " --dir " + chosen).orElse(""));
+  }
+
+  /**
+   * The API of the running group.
+   *
+   * @throws RefusedException see {@link LocalGroup#running}
+   */
+  public GroupClient client() throws RefusedException, IOException {
+    return localGroup().client();
+  }
+
+  /** Called when a command has ended. */
+  public void disconnect() {
+    local.ifPresent(LocalGroup::close);
+    local = Optional.empty();
+  }
+
+  /** Prints a progress message to stderr, with times in the local time zone. */
+  public void note(String message) {
+    output().say("backstay: " + Quantity.times(message));
+  }
+}

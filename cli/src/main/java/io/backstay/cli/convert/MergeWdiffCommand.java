@@ -1,0 +1,47 @@
+package io.backstay.cli.convert;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import java.nio.file.Path;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code merge-wdiff}. */
+@Command(
+    name = "merge-wdiff",
+    description =
+        "Merge several wdiff files into one. The newest data for each sector wins. An"
+            + " existing file is never replaced. Unchanged data is not recompressed.",
+    footer = "  backstay merge-wdiff --to day.wdiff night.wdiff morning.wdiff evening.wdiff")
+public final class MergeWdiffCommand extends ShellCommand {
+  @Option(names = "--to", required = true, paramLabel = "OUT", description = "The new wdiff file.")
+  private Path to;
+
+  @Parameters(arity = "1..*", paramLabel = "WDIFF", description = "The wdiff files, oldest first.")
+  private List<Path> wdiffs;
+
+  @Mixin private ConvertCommands.Form form;
+
+  @Override
+  public Integer call() throws Exception {
+    try (FileProgress progress = new FileProgress(shell)) {
+      WdiffMerge.Made made = WdiffMerge.merge(wdiffs, to, form.form(shell), progress);
+      progress.close();
+      shell.output().object(made, () -> text(made));
+      return 0;
+    }
+  }
+
+  private static String text(WdiffMerge.Made made) {
+    return "%s: %s, %s, %d stretches of %d wdiffs"
+        .formatted(
+            made.file(),
+            Quantity.bytes(made.fileBytes()),
+            made.format(),
+            made.stretches(),
+            made.inputs());
+  }
+}

@@ -1,0 +1,179 @@
+package io.backstay.cli.demo;
+
+import io.backstay.cli.command.AtExit;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.host.group.Layout;
+import io.backstay.host.supervisor.Group;
+import io.backstay.host.supervisor.ProcessTable;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * The directory of a demo or a drill, identified by a marker file. When the demo ends, even in
+ * failure, its processes are stopped and the directory is removed. If a demo is killed, the next
+ * demo cleans up.
+ */
+public final class DemoDirectory implements Closeable {
+  /** Marks a demo directory. Contains the demo's process id while it runs, or "kept". */
+  private static final String MARK = "backstay-demo";
+
+  private static final String KEPT = "kept";
+  private static final String PREFIX = "backstay-demo-";
+  private static final long BYTES_NEEDED = 2500L << 20;
+
+  private final Path directory;
+  private final Shell shell;
+  private final boolean keep;
+  private final AtExit interrupted;
+
+  private DemoDirectory(Shell shell, Path directory, boolean keep) {
+    this.shell = shell;
+    this.directory = directory;
+    this.keep = keep;
+    this.interrupted = new AtExit("end of the demo", this::clear);
+  }
+
+  /**
+   * @param wanted a directory that is new, empty or left by an earlier demo; if absent, a temporary
+   *     directory is created
+   */
+  public static DemoDirectory prepare(
+      Shell shell, Optional<Path> wanted, boolean keep, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    removeLeftovers(shell, say);
+    Path directory = wanted.isPresent() ? own(shell, wanted.get(), say) : fresh();
+    requireSpace(directory);
+    Files.writeString(directory.resolve(MARK), Long.toString(ProcessHandle.current().pid()));
+    return new DemoDirectory(shell, directory, keep);
+  }
+
+  public Layout layout() {
+    return new Layout(directory.resolve("group"));
+  }
+
+  public Path resolve(String name) {
+    return directory.resolve(name);
+  }
+
+  Path directory() {
+    return directory;
+  }
+
+  boolean kept() {
+    return keep;
+  }
+
+  private static Path temporary() {
+    return Path.of(System.getProperty("java.io.tmpdir"));
+  }
+
+  /** The name is short, because it is printed often. */
+  private static Path fresh() throws IOException {
+    FileAttribute<?> closed =
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+    Path wanted = temporary().resolve(PREFIX + ProcessHandle.current().pid());
+    try {
+      return Files.createDirectory(wanted, closed);
+    } catch (FileAlreadyExistsException e) {
+      return Files.createTempDirectory(temporary(), PREFIX, closed);
+    }
+  }
+
+  private static Path own(Shell shell, Path wanted, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    Path directory = wanted.toAbsolutePath().normalize();
+    if (Files.exists(directory.resolve(MARK))) {
+      say.accept("removing the files left by an earlier demo in " + directory);
+      remove(shell, directory);
+    }
+    Files.createDirectories(directory);
+    try (Stream<Path> inside = Files.list(directory)) {
+      if (inside.findAny().isEmpty()) return directory;
+    }
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_EMPTY, "the directory contains files that are not from a demo")
+            .attempted("run the demo in " + directory)
+            .found("files, but no " + MARK)
+            .next("choose a new or empty directory"));
+  }
+
+  private static void requireSpace(Path directory) throws IOException, RefusedException {
+    long usable = Files.getFileStore(directory).getUsableSpace();
+    if (usable >= BYTES_NEEDED) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NO_SPACE, "there is not enough space for the demo")
+            .attempted("run the demo in " + directory)
+            .found(Quantity.bytes(usable) + " free, needed " + Quantity.bytes(BYTES_NEEDED))
+            .next("choose another directory: backstay demo --dir DIRECTORY"));
+  }
+
+  /** Removes directories left by this user's finished demos, except those marked "kept". */
+  private static void removeLeftovers(Shell shell, Consumer<String> say)
+      throws IOException, InterruptedException {
+    try (DirectoryStream<Path> demos = Files.newDirectoryStream(temporary(), PREFIX + "*")) {
+      for (Path demo : demos) {
+        if (!isLeftover(demo)) continue;
+        say.accept("removing the files left by an interrupted demo in " + demo);
+        remove(shell, demo);
+      }
+    }
+  }
+
+  /** Links are not followed: anybody can create one in the temporary directory. */
+  static boolean isLeftover(Path demo) {
+    try {
+      String user = System.getProperty("user.name");
+      if (!Files.isDirectory(demo, LinkOption.NOFOLLOW_LINKS)
+          || !Files.getOwner(demo, LinkOption.NOFOLLOW_LINKS).getName().equals(user)) return false;
+      String mark = Files.readString(demo.resolve(MARK)).strip();
+      return !mark.equals(KEPT)
+          && ProcessTable.ofThisMachine().find(Long.parseLong(mark)).isEmpty();
+    } catch (IOException | NumberFormatException e) {
+      return false;
+    }
+  }
+
+  private static void remove(Shell shell, Path demo) throws IOException, InterruptedException {
+    new Group(new Layout(demo.resolve("group")), shell.launch(), shell.time()).kill();
+    List<Path> all;
+    try (Stream<Path> walk = Files.walk(demo)) {
+      all = walk.sorted(Comparator.reverseOrder()).toList();
+    }
+    for (Path file : all) Files.deleteIfExists(file);
+  }
+
+  /** Called when the demo ends or is interrupted with Ctrl-C. */
+  private void clear() {
+    try {
+      remove(shell, directory);
+    } catch (IOException e) {
+      shell.err().println("backstay: %s could not be removed: %s".formatted(directory, e));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** With {@code --keep}, even a failed demo's directory is kept, so that it can be examined. */
+  @Override
+  public void close() throws IOException {
+    interrupted.close();
+    if (keep) Files.writeString(directory.resolve(MARK), KEPT);
+    else clear();
+  }
+}

@@ -1,0 +1,35 @@
+package io.backstay.cli.doctor;
+
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.status.DoctorReport;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code doctor}: reports what is wrong and which command fixes it; changes nothing (rule P8). */
+@Command(
+    name = "doctor",
+    description = {
+      "Diagnose problems and show the commands that fix them. Changes nothing. Also works"
+          + " while the catalog, Temporal or other servers are down. An unreachable server is never"
+          + " assumed to be lost.",
+      "",
+      "Exit codes: 0 no problems, 10 problems found. Fix the problems in the order shown, and"
+          + " run this command again after each fix."
+    },
+    footer = {"  backstay doctor", "  backstay doctor vol0"})
+public final class DoctorCommand extends ShellCommand {
+  @Parameters(
+      paramLabel = "NAME",
+      arity = "0..1",
+      description = "Check only this volume and the servers. Default: the whole group.")
+  private Optional<String> volume = Optional.empty();
+
+  @Override
+  public Integer call() throws Exception {
+    DoctorReport shown = shell.localGroup().diagnose(volume).report(shell.chosenDirectory());
+    shell.output().object(shown, () -> DoctorText.of(shown));
+    return shown.findings().isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+  }
+}

@@ -1,0 +1,195 @@
+package io.backstay.cli.doctor;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.recovery.RecoveryClient;
+import io.backstay.client.status.Diagnosis;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Step;
+import io.backstay.model.RefusedException;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.Recover;
+import io.backstay.workflow.RunInput;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code recover run}. */
+@Command(
+    name = "run",
+    description = {
+      "Repair what 'backstay doctor' finds: restart servers, then restore the protection of"
+          + " each volume, four at a time. Asks before any step that loses data.",
+      "",
+      "You can interrupt the command at any time: the work continues, and repeating the"
+          + " command reattaches to the running recovery. At the end, the source is compared with"
+          + " what a restore would produce.",
+      "",
+      "Exit code 10: manual steps remain; see 'backstay doctor'."
+    },
+    footer = {"  backstay recover run", "  backstay recover run vol0 --max-wait 0s"})
+public final class RecoverCommand extends ShellCommand {
+  /** Temporal itself limits an id to 1000 characters. */
+  private static final int NAMES_MAX = 800;
+
+  /** Longer than a server takes to start, and longer than a sender's retry delay. */
+  private static final Duration SENDING_MAX = Duration.ofSeconds(20);
+
+  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+
+  @Parameters(
+      paramLabel = "NAME",
+      arity = "0..1",
+      description = "Check only this volume and the servers. Default: the whole group.")
+  private Optional<String> volume = Optional.empty();
+
+  @Option(names = "--yes", description = "Accept all data loss listed by 'recover plan'.")
+  private boolean yes;
+
+  @Option(
+      names = "--max-wait",
+      paramLabel = "D",
+      description =
+          "How long to wait for a server that may have the missing data. Default: 15m. After"
+              + " this timeout, the recovery falls back to other methods that preserve the data in"
+              + " the volume.")
+  private String patience;
+
+  @Option(names = "--detach", description = "Start the run and return immediately.")
+  private boolean detach;
+
+  @Override
+  public Integer call() throws Exception {
+    ServerRepairs repairs = new ServerRepairs(shell, yes);
+    Diagnosis found = shell.localGroup().diagnose(volume);
+    List<String> repaired = new ArrayList<>(repairs.repair(found));
+    if (!repaired.isEmpty()) found = afterRepair(found);
+    List<String> sent = repairs.sendAgain(found);
+    repaired.addAll(sent);
+    if (!sent.isEmpty()) found = afterSending();
+    List<Problem> problems = found.problems().stream().filter(Problem::isOfCopy).toList();
+    List<Problem> left =
+        found.problems().stream()
+            .filter(one -> !one.isOfCopy() && !isEndedRun(one, repaired))
+            .toList();
+    for (Problem one : left)
+      shell.output().say("not repaired: %s: %s".formatted(one.about(), Quantity.times(one.line())));
+    if (problems.isEmpty()) {
+      print(RecoveryClient.ServersRepaired.by(repaired), _ -> text(repaired, left));
+      return left.isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+    }
+    int exit = recover(problems);
+    if (exit != 0) return exit;
+    return (detach ? left : stillThere(left)).isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+  }
+
+  /** The worker takes up to a minute to notice that a run was ended. */
+  private static boolean isEndedRun(Problem problem, List<String> repaired) {
+    return problem.kind() == Problem.Kind.RUN_STUCK
+        && problem.remedy().steps().stream().map(Step::command).allMatch(repaired::contains);
+  }
+
+  /** After a proxy loss, waits for transfers to finish; only then do changes count as missing. */
+  private Diagnosis afterRepair(Diagnosis before)
+      throws RefusedException, IOException, InterruptedException {
+    boolean hadProxy =
+        before.problems().stream().anyMatch(one -> one.kind() == Problem.Kind.PROXY_LOST);
+    return diagnose(
+        hadProxy ? SENDING_MAX : Duration.ZERO,
+        found -> found.problems().stream().anyMatch(Problem::isOfCopy));
+  }
+
+  /** Transfers start immediately, but it takes a moment to see whether they succeed. */
+  private Diagnosis afterSending() throws RefusedException, IOException, InterruptedException {
+    return diagnose(SENDING_MAX, found -> ServerRepairs.transfers(found).isEmpty());
+  }
+
+  /**
+   * The problems that remain after the volumes were recovered. Waits briefly, because some problems
+   * resolve themselves, such as a log that filled up during the loss of an archive.
+   */
+  private List<Problem> stillThere(List<Problem> left)
+      throws RefusedException, IOException, InterruptedException {
+    if (left.isEmpty()) return left;
+    Diagnosis after =
+        diagnose(SENDING_MAX, found -> left.stream().noneMatch(one -> isIn(found, one)));
+    return left.stream().filter(one -> isIn(after, one)).toList();
+  }
+
+  private static boolean isIn(Diagnosis found, Problem problem) {
+    return found.problems().stream()
+        .anyMatch(one -> one.kind() == problem.kind() && one.about().equals(problem.about()));
+  }
+
+  /** Polls the servers until the diagnosis is conclusive or the timeout expires. */
+  private Diagnosis diagnose(Duration atMost, Predicate<Diagnosis> isCertain)
+      throws RefusedException, IOException, InterruptedException {
+    Instant end = shell.time().now().plus(atMost);
+    while (true) {
+      Diagnosis found = shell.localGroup().diagnose(volume);
+      if (isCertain.test(found) || !shell.time().now().isBefore(end)) return found;
+      shell.time().sleep(LOOK_EVERY);
+    }
+  }
+
+  static String text(List<String> repaired, List<Problem> left) {
+    if (!left.isEmpty()) return "the remaining steps are manual; to see them: backstay doctor";
+    return repaired.isEmpty()
+        ? "nothing to do"
+        : "the servers are working again, and no volumes need repair";
+  }
+
+  private int recover(List<Problem> problems) throws Exception {
+    TreeSet<String> volumes = new TreeSet<>();
+    TreeSet<String> waiting = new TreeSet<>();
+    Map<String, Predicate<Recover.Question>> agreed = new HashMap<>();
+
+    for (Problem problem : problems) {
+      String name = problem.about();
+      volumes.add(name);
+      if (yes) agreed.put(name, _ -> true);
+      String loses = problem.remedy().loses();
+      if (!problem.remedy().needsApproval() || agreed.containsKey(name)) {
+        if (!loses.isEmpty())
+          shell.output().say("%s loses %s".formatted(name, Quantity.times(loses)));
+        continue;
+      }
+      if (!shell.answers() || detach) {
+        waiting.add(name);
+        continue;
+      }
+      shell.output().say(Quantity.times(String.join("; ", problem.evidence())));
+      new Confirmation(shell).ask(name, loses);
+      agreed.put(name, question -> question.loses().equals(loses));
+    }
+    for (String name : waiting)
+      shell
+          .output()
+          .say("the recovery will wait for your approval: backstay recover approve " + name);
+    try (var _ = shell.client().recoveries().approveWhenAsked(agreed)) {
+      return run(input(volumes), RunPrinter.Stay.of(detach && agreed.isEmpty()));
+    }
+  }
+
+  private RunInput<?> input(TreeSet<String> volumes) {
+    if (volumes.size() == 1) return new Recover.Input(volumes.getFirst(), patience);
+    String names = String.join(",", volumes);
+    return new ForEachVolume.Input(
+        names.length() > NAMES_MAX ? "*" : names,
+        Recover.class.getSimpleName(),
+        patience == null ? Map.of() : Map.of("patience", patience));
+  }
+}

@@ -1,0 +1,123 @@
+package io.backstay.cli.harness;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.nbd.NbdClient;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.SocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/** A logged volume of a {@link ScratchGroup}, and a client that writes to it continuously. */
+public class WrittenVolume implements AutoCloseable {
+  private static final Duration COPIED_WITHIN = Duration.ofMinutes(2);
+
+  private final ScratchGroup group;
+  private final String name;
+  private final VolumeWriter writer;
+
+  public WrittenVolume(ScratchGroup group, String name, long sizeBytes, RandomGenerator random) {
+    this.group = group;
+    this.name = name;
+    this.writer = new VolumeWriter(name, sizeBytes, random, group.time());
+  }
+
+  /**
+   * Adds the volume to the group. The client does not write yet.
+   *
+   * @param options options for {@code volume add}
+   */
+  public void add(String... options) throws IOException, InterruptedException, RefusedException {
+    List<String> line = new ArrayList<>(List.of("volume", "add", name, "--kind", "logged"));
+    line.addAll(List.of(options));
+    group.succeed(line.toArray(String[]::new));
+    join(show().path("storage").asText());
+  }
+
+  /** Makes the client write to this storage server as well. */
+  public void join(String storage) throws IOException, InterruptedException, RefusedException {
+    SocketAddress address = address(storage);
+    writer.join(storage, () -> address);
+  }
+
+  /** The volume's address on this storage server. */
+  public SocketAddress address(String storage) throws RefusedException {
+    JsonNode shown = show();
+    List<JsonNode> places = new ArrayList<>(List.of(shown));
+    shown.path("standbys").forEach(places::add);
+    for (JsonNode place : places)
+      if (place.path("storage").asText().equals(storage))
+        return NbdClient.address(place.path("nbdUri").asText());
+    throw new IllegalArgumentException("%s does not serve %s".formatted(storage, name));
+  }
+
+  public VolumeWriter writer() {
+    return writer;
+  }
+
+  /** The volume as reported by {@code volume show}. */
+  public JsonNode show() throws RefusedException {
+    return group.succeed("volume", "show", name).path("volume");
+  }
+
+  /** Restores the current state from each archive and compares every byte. Pauses the client. */
+  public void compareCopies(Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    writer.client().pause();
+    long gid = group.succeed("snapshot", "take", name).path("gid").asLong();
+    for (JsonNode archive : show().path("archives")) {
+      awaitPoint(archive.asText(), gid);
+      compare(archive.asText(), gid);
+      say.accept(archive.asText() + " contains every byte that was written");
+    }
+  }
+
+  private void awaitPoint(String archive, long gid) throws InterruptedException, RefusedException {
+    long until = group.time().nanos() + COPIED_WITHIN.toNanos();
+    while (true) {
+      Answer points = group.ask("point", "list", name, "--archive", archive);
+      for (JsonNode point : points.json()) if (point.path("gid").asLong() == gid) return;
+      if (group.time().nanos() > until)
+        throw differs("gid %d is missing on %s".formatted(gid, archive), points.toString());
+      group.time().sleep(ScratchGroup.ASK_EVERY);
+    }
+  }
+
+  private void compare(String archive, long gid) throws IOException, RefusedException {
+    Path restored = group.directory().resolveSibling("%s-%s.img".formatted(name, archive));
+    String[] line = {
+      "restore", name, "--gid", "" + gid, "--archive", archive, "--to", "" + restored
+    };
+    group.succeed(line);
+    try (InputStream image = new BufferedInputStream(Files.newInputStream(restored))) {
+      Optional<String> difference = writer.difference(image);
+      if (difference.isPresent())
+        throw differs(
+            "gid %d on %s differs from what was written".formatted(gid, archive), difference.get());
+    }
+    Files.delete(restored);
+  }
+
+  private static RefusedException differs(String message, String found) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.VERIFICATION_FAILED, message)
+            .attempted("compare all copies with the data that was written")
+            .found(found)
+            .next("run the command again with --keep, and report this as a bug"));
+  }
+
+  @Override
+  public void close() {
+    writer.close();
+  }
+}

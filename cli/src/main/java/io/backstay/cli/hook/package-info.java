@@ -1,0 +1,2 @@
+/** The command that sets the hooks of a volume. */
+package io.backstay.cli.hook;

@@ -1,0 +1,310 @@
+package io.backstay.cli.host;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.authority.Pem;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.connection.Failure;
+import io.backstay.device.FileDirectory;
+import io.backstay.device.SmallFile;
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.Hosts;
+import io.backstay.host.group.KitCopies;
+import io.backstay.host.group.Layout;
+import io.backstay.host.join.InvitationLine;
+import io.backstay.host.join.JoinAnswer;
+import io.backstay.host.join.JoinChannel;
+import io.backstay.host.join.JoinRequest;
+import io.backstay.host.supervisor.Group;
+import io.backstay.model.Names;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.net.HostPort;
+import io.backstay.pki.CertificateRequest;
+import io.backstay.server.OperatorKeys;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.ConnectException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.CertificateException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * {@code join}: adds servers on this host to a group that was created on another host (rule N3). If
+ * the command is interrupted, run it again to resume.
+ */
+@Command(
+    name = "join",
+    description =
+        "Join another host's group, using the line that 'backstay host invite' printed there."
+            + " Starts the servers listed in the invitation, and checks that the hosts can reach"
+            + " each other. Exit code 3: some connections do not work. Afterwards, 'backstay up'"
+            + " and 'backstay down' start and stop this host's servers.",
+    footer = {"  backstay join bk1.eyJob3N0Ijoi", "  backstay join - < invitation"})
+public final class JoinCommand extends ShellCommand {
+  private static final Duration LISTENING_MAX = Duration.ofSeconds(15);
+  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+
+  @Parameters(
+      paramLabel = "LINE",
+      description = "The invitation. '-' reads it from stdin, so that other users cannot see it.")
+  private String line;
+
+  @Option(
+      names = "--listen",
+      paramLabel = "IP",
+      description =
+          "IP address that the servers listen on. Default: all of this host's" + " addresses.")
+  private String listen = Hosts.EVERYWHERE;
+
+  /**
+   * @param unreached the connections that failed, each with its reason
+   */
+  record Joined(
+      String group,
+      String host,
+      List<ServerRecord> servers,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> unreached) {}
+
+  @Override
+  public Integer call() throws Exception {
+    InvitationLine invitation = InvitationLine.parse(line.equals("-") ? firstLine() : line);
+    Layout layout = shell.layout();
+    Optional<GroupFile> present = present(layout);
+    if (present.isPresent()) requireMeant(present.get(), invitation, layout);
+    layout.make();
+    JoinRequest request = request(invitation, layout, present);
+    JoinAnswer.Welcome welcome = ask(invitation, request).welcome().orElseThrow();
+    GroupFile joined = write(welcome, invitation, layout, present);
+    Group group = shell.localGroup().processes();
+    group.join(joined, shell::note);
+    try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
+      group.up(GroupOptions.DEFAULT, connection, shell::note);
+      byte[] kit = Base64.getDecoder().decode(welcome.kit());
+      for (ServerRecord server : welcome.own())
+        if (server.role() == Role.ARCHIVE) KitCopies.store(layout, server.name(), kit);
+      // Register first: other servers accept only servers listed in the catalog (rule N4).
+      Map<String, String> unreachedFromThere = ask(invitation, request.whileServing()).unreached();
+      SortedMap<String, String> unreached = unreached(connection, joined, welcome.others());
+      unreachedFromThere.forEach((server, why) ->
+          unreached.put("%s from %s".formatted(server, welcome.catalog().host()), why));
+      connection
+          .servers(joined)
+          .catalog(); // cache the catalog, so that 'status' works if the first host becomes
+      // unreachable
+      Joined answer = new Joined(joined.group(), joined.node(), welcome.own(), unreached);
+      shell.output().object(answer, () -> text(answer, welcome.catalog().host()));
+      if (unreached.isEmpty()) return 0;
+      shell.output().error(failure(unreached));
+      return Failure.EXIT_PARTIAL;
+    }
+  }
+
+  private String firstLine() throws IOException {
+    BufferedReader in =
+        new BufferedReader(new InputStreamReader(shell.in(), StandardCharsets.UTF_8));
+    return Optional.ofNullable(in.readLine()).orElse("");
+  }
+
+  private static Optional<GroupFile> present(Layout layout) throws IOException, RefusedException {
+    if (!layout.exists()) return Optional.empty();
+    GroupFile group = GroupFile.read(layout);
+    if (!group.isOfFirstHost()) return Optional.of(group);
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_EMPTY, "this host already has a group of its own")
+            .attempted("join another group using the directory " + layout.directory())
+            .found("group " + group.group())
+            .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+  }
+
+  /** Must run before the first request, because that request binds the invitation to this host. */
+  private static void requireMeant(GroupFile present, InvitationLine invitation, Layout layout)
+      throws IOException, RefusedException, CertificateException {
+    Path authority = layout.authority().resolve("ca.crt");
+    String attempted = "join as " + invitation.host();
+    if (!JoinChannel.fingerprint(
+            Pem.certificate(Files.readAllBytes(authority), authority.toString()))
+        .equals(invitation.authority()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_GROUP, "this host belongs to another group")
+              .attempted(attempted)
+              .found("group " + present.group())
+              .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+    if (!present.node().equals(invitation.host()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the invitation is for another host")
+              .attempted(attempted)
+              .found("this host already belongs to the group as " + present.node())
+              .next(
+                  "paste the line on %s; the invitation is still valid"
+                      .formatted(invitation.host())));
+  }
+
+  /** The servers' keys are created here and never leave this host. */
+  private static JoinRequest request(
+      InvitationLine invitation, Layout layout, Optional<GroupFile> present) throws IOException {
+    Map<String, ServerRecord> known =
+        present.stream()
+            .flatMap(group -> group.servers().stream())
+            .collect(Collectors.toMap(ServerRecord::name, server -> server));
+    Set<Integer> taken = new HashSet<>(present.map(GroupFile::ports).orElse(Set.of()));
+    Deque<Integer> free = new ArrayDeque<>(Hosts.freePorts(2 * invitation.servers().size(), taken));
+    SortedMap<String, JoinRequest.Server> servers = new TreeMap<>();
+    for (String name : invitation.servers()) {
+      ServerRecord serverRecord = known.get(name);
+      servers.put(
+          name,
+          new JoinRequest.Server(
+              Base64.getEncoder()
+                  .encodeToString(CertificateRequest.of(name, layout.certificates())),
+              serverRecord == null ? free.removeFirst() : GroupFile.port(serverRecord.address()),
+              serverRecord == null
+                  ? free.removeFirst()
+                  : GroupFile.port(serverRecord.metricsAddress())));
+    }
+    return new JoinRequest(invitation.host(), invitation.secret(), servers, false);
+  }
+
+  private JoinAnswer ask(InvitationLine invitation, JoinRequest request)
+      throws RefusedException, InterruptedException {
+    try {
+      JoinAnswer answer = answer(invitation, request);
+      if (answer.refusal().isPresent()) throw new RefusedException(answer.refusal().get());
+      return answer;
+    } catch (IOException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.UNREACHABLE, "the first host of the group does not answer")
+              .attempted("ask %s to join".formatted(invitation.at()))
+              .found(String.valueOf(e.getMessage()))
+              .next(
+                  "check for a firewall between the two hosts, and make sure that the"
+                      + " invitation is less than an hour old; then repeat the command"));
+    }
+  }
+
+  /** The first host may not be ready until a few seconds after it prints the invitation. */
+  private JoinAnswer answer(InvitationLine invitation, JoinRequest request)
+      throws IOException, InterruptedException {
+    long end = shell.time().nanos() + LISTENING_MAX.toNanos();
+    while (true) {
+      try {
+        return JoinChannel.ask(invitation, request);
+      } catch (ConnectException e) {
+        if (shell.time().nanos() - end > 0) throw e;
+        shell.time().sleep(LOOK_EVERY);
+      }
+    }
+  }
+
+  private GroupFile write(
+      JoinAnswer.Welcome welcome,
+      InvitationLine invitation,
+      Layout layout,
+      Optional<GroupFile> present)
+      throws IOException {
+    for (Path directory : List.of(layout.authority(), layout.operator()))
+      Files.createDirectories(directory);
+    SmallFile.replace(layout.authority().resolve("ca.crt"), bytes(welcome.authority()));
+    if (welcome.cluster().isPresent())
+      SmallFile.replace(layout.clusterAuthority(), bytes(welcome.cluster().get()));
+    for (ServerRecord server : welcome.own())
+      new OperatorKeys(FileDirectory.at(layout.serverDirectory(server.name())))
+          .write(welcome.operators());
+    for (var certificate : welcome.certificates().entrySet())
+      SmallFile.replace(
+          layout.certificates().resolve(Names.require("server", certificate.getKey()) + ".crt"),
+          bytes(certificate.getValue()));
+    // List existing servers first, because commands on this host use the first server's
+    // certificate. Servers that have since been removed from the group are omitted.
+    List<ServerRecord> servers =
+        new ArrayList<>(
+            present.stream()
+                .flatMap(file -> file.servers().stream())
+                .filter(value ->
+                    welcome.others().stream().anyMatch(one -> one.name().equals(value.name())))
+                .toList());
+    servers.addAll(welcome.own());
+    String address = HostPort.parse(welcome.own().getFirst().address()).host();
+    return GroupFile.joined(
+            welcome.group(),
+            invitation.host(),
+            shell.time().now(),
+            welcome.temporal(),
+            welcome.test(),
+            Hosts.joined(address, listen, welcome.catalog()))
+        .with(servers);
+  }
+
+  private static byte[] bytes(String pem) {
+    return pem.getBytes(StandardCharsets.US_ASCII);
+  }
+
+  private static SortedMap<String, String> unreached(
+      GroupConnection connection, GroupFile group, List<ServerRecord> others)
+      throws InterruptedException {
+    SortedMap<String, String> unreached = new TreeMap<>();
+    for (ServerRecord server : others) {
+      try {
+        connection.requireReachable(group, server);
+      } catch (IOException e) {
+        unreached.put(
+            "%s from %s".formatted(server.name(), group.node()), String.valueOf(e.getMessage()));
+      }
+    }
+    return unreached;
+  }
+
+  private static String text(Joined joined, String first) {
+    String servers =
+        joined.servers().stream()
+            .map(server ->
+                "%s %s at %s".formatted(server.role().word(), server.name(), server.address()))
+            .collect(Collectors.joining(", "));
+    return "%s belongs to group %s: %s%s"
+        .formatted(
+            joined.host(),
+            joined.group(),
+            servers,
+            joined.servers().stream()
+                .filter(server -> server.role() == Role.ARCHIVE)
+                .findFirst()
+                .map(archive ->
+                    "%nnext, on %s: backstay replicate VOLUME --to %s"
+                        .formatted(first, archive.name()))
+                .orElse(""));
+  }
+
+  private static Failure failure(Map<String, String> unreached) {
+    return Failure.of(
+            Refusal.of(RefusalCode.UNREACHABLE, "not all servers can reach each other")
+                .attempted("connect to the other hosts in both directions")
+                .found(
+                    unreached.entrySet().stream()
+                        .map(one -> one.getKey() + ": " + one.getValue())
+                        .collect(Collectors.joining("\n")))
+                .next("open these ports in the firewalls; then repeat the command"))
+        .withExit(Failure.EXIT_PARTIAL);
+  }
+}

@@ -1,0 +1,35 @@
+package io.backstay.cli.manual;
+
+import io.backstay.cli.command.Shell;
+import java.util.concurrent.Callable;
+import java.util.function.Supplier;
+import picocli.AutoComplete;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+
+/** {@code completion}: prints a shell completion script for commands and options. */
+@Command(
+    name = "completion",
+    description = "Print a completion script for bash and zsh.",
+    footer = {
+      "  source <(backstay completion)                                in this shell",
+      "  backstay completion > /etc/bash_completion.d/backstay        for everybody"
+    })
+public final class CompletionCommand implements Callable<Integer> {
+  private final Shell shell;
+  private final Supplier<CommandLine> commands;
+
+  /**
+   * @param commands the complete command tree
+   */
+  public CompletionCommand(Shell shell, Supplier<CommandLine> commands) {
+    this.shell = shell;
+    this.commands = commands;
+  }
+
+  @Override
+  public Integer call() {
+    shell.out().print(AutoComplete.bash("backstay", commands.get()));
+    return 0;
+  }
+}

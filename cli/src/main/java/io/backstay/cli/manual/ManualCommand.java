@@ -1,0 +1,61 @@
+package io.backstay.cli.manual;
+
+import io.backstay.cli.command.Shell;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Supplier;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code manual}: writes a manual page for each command. */
+@Command(
+    name = "manual",
+    description =
+        "Write manual pages for 'man': one page per command, such as backstay-volume-add.1.",
+    footer = {"  backstay manual --to /usr/local/share/man/man1", "  man backstay-restore"})
+public final class ManualCommand implements Callable<Integer> {
+  private final Shell shell;
+  private final Supplier<CommandLine> commands;
+
+  @Option(
+      names = "--to",
+      paramLabel = "DIR",
+      required = true,
+      description = "Directory for the pages. It is created if it is missing.")
+  private Path directory;
+
+  /**
+   * @param commands the complete command tree
+   */
+  public ManualCommand(Shell shell, Supplier<CommandLine> commands) {
+    this.shell = shell;
+    this.commands = commands;
+  }
+
+  record Written(Path directory, List<String> pages) {}
+
+  @Override
+  public Integer call() throws IOException {
+    Files.createDirectories(directory);
+    List<String> pages = new ArrayList<>();
+    write(commands.get(), pages);
+    shell
+        .output()
+        .object(
+            new Written(directory, pages),
+            () -> "wrote %d manual pages to %s".formatted(pages.size(), directory));
+    return 0;
+  }
+
+  private void write(CommandLine command, List<String> pages) throws IOException {
+    ManualPage page = new ManualPage(command);
+    Files.writeString(directory.resolve(page.fileName()), page.text());
+    pages.add(page.fileName());
+    for (CommandLine below : ManualPage.shown(command)) write(below, pages);
+  }
+}

@@ -1,0 +1,2 @@
+/** The commands for notifications. */
+package io.backstay.cli.notify;

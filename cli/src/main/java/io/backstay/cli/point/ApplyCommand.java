@@ -1,0 +1,39 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.model.Work;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.workflow.Apply;
+import io.backstay.workflow.WhichPoint;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** {@code apply}: removes all points before a given point. */
+@Command(
+    name = "apply",
+    description =
+        "Merge all changes up to a point into the base image. This point becomes the oldest"
+            + " one. Older points are destroyed. Asks you to type the volume's name.",
+    footer = {
+      "  backstay apply vol0 --gid 7 --dry-run",
+      "  backstay apply vol0 --at '2026-11-21 08:00'"
+    })
+public final class ApplyCommand extends VolumeCommand {
+  @Mixin private PointOptions point;
+
+  @Mixin private RemovalOptions options;
+
+  @Override
+  public Integer call() throws Exception {
+    WhichPoint which = point.which(shell);
+    which.requireNamed();
+    ChosenPoint chosen = shell.client().points().findAt(volume, which, options.archive);
+    long gid = chosen.point().gid();
+    shell.note("up to " + chosen.words());
+    // Pass the gid, so that exactly the points that the user confirmed are removed.
+    var input = new Apply.Input(volume, gid, null, null, null, options.archive);
+    return options.run(
+        shell, new Work.Apply(gid, Optional.empty()), input, "all points before gid " + gid);
+  }
+}

@@ -1,0 +1,36 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.model.Work;
+import io.backstay.workflow.Merge;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code merge}: removes the points between two given points. */
+@Command(
+    name = "merge",
+    description =
+        "Remove a logged volume's points between two specified points. Snapshots and points"
+            + " in use are kept. Asks you to type the volume's name.",
+    footer = {
+      "  backstay merge vol0 --from 7 --to 900 --dry-run",
+      "  backstay merge vol0 --from 7 --to 900"
+    })
+public final class MergeCommand extends VolumeCommand {
+  @Option(names = "--from", required = true, paramLabel = "G", description = "The first point.")
+  private long fromGid;
+
+  @Option(names = "--to", required = true, paramLabel = "G", description = "The last point.")
+  private long toGid;
+
+  @Mixin private RemovalOptions options;
+
+  @Override
+  public Integer call() throws Exception {
+    var input = new Merge.Input(volume, fromGid, toGid, options.archive);
+    Work work = new Work.Merge(fromGid, toGid, Optional.empty());
+    return options.run(shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
+  }
+}

@@ -1,0 +1,57 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.client.GroupClient;
+import io.backstay.client.point.RemovalPreview;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Work;
+import io.backstay.workflow.RunInput;
+import java.io.IOException;
+import picocli.CommandLine.Option;
+
+/** Shared by {@code merge} and {@code apply}: lists the points, confirms, and starts the run. */
+final class RemovalOptions {
+  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+  String archive;
+
+  @Option(
+      names = "--dry-run",
+      description = "Show which points would be destroyed. Changes nothing.")
+  private boolean dryRun;
+
+  @Option(names = "--list-from", paramLabel = "G", description = RemovalText.LIST_FROM)
+  private long listFrom;
+
+  @Option(names = "--yes", description = "Do not ask for confirmation.")
+  private boolean yes;
+
+  @Option(names = "--detach", description = "Start the run and return immediately.")
+  private boolean detach;
+
+  /**
+   * Shows which points will be removed, asks for confirmation, and starts the run.
+   *
+   * @param which describes the points in the prompt, such as "all before gid 7"
+   */
+  int run(Shell shell, Work work, RunInput<?> input, String which)
+      throws RefusedException, IOException, InterruptedException {
+    GroupClient client = shell.client();
+    RemovalPreview removal =
+        client.points().previewRemoval(input.volume(), archive, work, listFrom);
+    if (dryRun) {
+      shell.output().object(removal, new RemovalText(removal)::text);
+      return 0;
+    }
+    shell.output().say(new RemovalText(removal).text());
+    if (!yes)
+      new Confirmation(shell)
+          .ask(
+              removal.volume(),
+              "%d points of %s on %s, %s"
+                  .formatted(
+                      removal.summary().removed(), removal.volume(), removal.archive(), which));
+    return new RunPrinter(shell).print(client.runs().start(input), RunPrinter.Stay.of(detach));
+  }
+}

@@ -1,0 +1,65 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.workflow.Replicate;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code replicate}: copies the points of a volume to another archive. */
+@Command(
+    name = "replicate",
+    description =
+        "Copy the points of a volume to another archive. The first run sends everything;"
+            + " later runs send only what is new. Points keep their gids, times and labels.",
+    footer = {
+      "  backstay replicate vol0 --to a1",
+      "  backstay replicate vol0 --to a1 --rate-limit 20MiB/s --detach",
+      "  backstay replicate vol0 --to a1 --from newest",
+      "  backstay replicate vol0 --to a1 --merge",
+      "  backstay replicate vol0 --to a1 --seed n1:/mnt/disk/vol0.img"
+    })
+public final class ReplicateCommand extends VolumeCommand {
+  @Option(
+      names = "--to",
+      required = true,
+      paramLabel = "SERVER",
+      description = "The archive that receives the points.")
+  private String to;
+
+  @Option(
+      names = "--from",
+      paramLabel = "newest",
+      description =
+          "With 'newest', copy only the newest point if the destination archive has no point"
+              + " to continue from.")
+  private String from;
+
+  @Option(
+      names = "--seed",
+      paramLabel = "[NODE:]PATH",
+      converter = ServerPath.class,
+      description =
+          "A file or device that already contains most of the volume, such as a restored copy"
+              + " on a shipped disk. Must be on the destination archive's host. Only the"
+              + " differences are sent.")
+  private String seed;
+
+  @Option(
+      names = "--merge",
+      description =
+          "Merge adjacent diffs before sending. The destination archive receives all"
+              + " snapshots, but fewer of the other points.")
+  private boolean merge;
+
+  @Mixin private BackupOptions options;
+
+  @Override
+  public Integer call() throws Exception {
+    var input =
+        new Replicate.Input(
+            volume, to, options.archive, options.rateLimit, from, seed, merge ? true : null);
+    return run(input, options.stay());
+  }
+}

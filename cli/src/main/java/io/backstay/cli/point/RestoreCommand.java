@@ -1,0 +1,163 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.ServerPath;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.client.point.InPlaceEffect;
+import io.backstay.client.point.RestoreEffect;
+import io.backstay.model.RefusedException;
+import io.backstay.workflow.Place;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.RestoreSource;
+import io.backstay.workflow.WhichPoint;
+import java.io.IOException;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code restore}: writes a point to a file or device, or to the volume itself. */
+@Command(
+    name = "restore",
+    description = {
+      "Restore a point of a volume to a file or block device. Default: the newest point.",
+      "The target must be empty, unless you specify --overwrite.",
+      "With --in-place, the point is restored into the volume itself, after data loss or to"
+          + " undo a mistake. The volume is not served during the restore. The command is refused"
+          + " while an NBD client is connected."
+    },
+    footer = {
+      "  backstay restore vol0 --to /srv/restored.img --dry-run",
+      "  backstay restore vol0 --to /srv/restored.img",
+      "  backstay restore vol0 --gid 7 --to /srv/restored.img",
+      "  backstay restore vol0 --label before-upgrade --to /srv/restored.img",
+      "  backstay restore vol0 --at '2026-11-21 08:00' --max-gap 1h --to n0:/dev/vg/lv0"
+          + " --overwrite",
+      "  backstay restore vol0 --in-place --at '2026-11-21 08:00'"
+    })
+public final class RestoreCommand extends VolumeCommand {
+  @Mixin private PointOptions point;
+
+  @ArgGroup(multiplicity = "1")
+  private Where where;
+
+  /** Exactly one of these options is required. */
+  static final class Where {
+    @Option(
+        names = "--to",
+        paramLabel = "[NODE:]PATH",
+        converter = ServerPath.class,
+        description =
+            "Target file or block device: a path on this host, or NODE:/path on another host.")
+    private String to;
+
+    @Option(
+        names = "--in-place",
+        description = "Replace the contents of the volume itself. Asks for confirmation.")
+    private boolean inPlace;
+  }
+
+  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+  private String archive;
+
+  @Option(
+      names = "--overwrite",
+      description = "Overwrite a target that contains data. Asks for confirmation.")
+  private boolean overwrite;
+
+  @Option(
+      names = "--discard",
+      description =
+          "With --in-place: do not save a copy of the volume's current data. By default, that"
+              + " data is copied first if no point contains it and there is enough space. Copying"
+              + " takes time if the file system does not support reflinks.")
+  private boolean discard;
+
+  @Option(
+      names = "--dry-run",
+      description =
+          "Show which point would be restored and what the target currently contains. Changes"
+              + " nothing.")
+  private boolean dryRun;
+
+  @Option(names = "--yes", description = "Do not ask for confirmation.")
+  private boolean yes;
+
+  @Option(names = "--detach", description = "Start the run and return immediately.")
+  private boolean detach;
+
+  @Option(
+      names = "--rate-limit",
+      paramLabel = "RATE",
+      description = "Maximum rate, such as 100MiB/s.")
+  private String rateLimit;
+
+  @Override
+  public Integer call() throws Exception {
+    WhichPoint which =
+        point.which(shell); // Evaluated only once, so that "now" means the same moment everywhere.
+    if (where.inPlace) return inPlace(which);
+    if (discard) throw new IllegalArgumentException("--discard requires --in-place");
+    input(which, where.to); // Validates the options.
+    String to = shell.group().place(where.to);
+    if (dryRun || (overwrite && !yes)) {
+      RestoreEffect effect =
+          shell.client().points().previewRestore(volume, which, archive, Place.parse("target", to));
+      if (dryRun) {
+        print(effect, RestoreText::of);
+        return 0;
+      }
+      DryRunObstacles.requireNone(effect.obstacles());
+      shell.output().say(RestoreText.of(effect));
+      new Confirmation(shell).ask(volume, "the data in " + to);
+    }
+    return run(input(which, to), RunPrinter.Stay.of(detach));
+  }
+
+  private Restore.Input input(WhichPoint which, String to) {
+    return new Restore.Input(
+        volume,
+        which.gid(),
+        which.at(),
+        which.label(),
+        which.maxGap(),
+        to,
+        overwrite,
+        rateLimit,
+        archive,
+        null);
+  }
+
+  private int inPlace(WhichPoint which) throws RefusedException, IOException, InterruptedException {
+    if (overwrite || rateLimit != null)
+      throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
+    RestoreSource.Input input = inPlaceInput(which, archive);
+    if (dryRun || !yes) {
+      InPlaceEffect effect = shell.client().points().previewRestore(input);
+      if (dryRun) {
+        print(effect, RestoreText::of);
+        return 0;
+      }
+      DryRunObstacles.requireNone(effect.obstacles());
+      shell.output().say(RestoreText.of(effect));
+      new Confirmation(shell).ask(volume, "the current data of " + volume);
+      // The operator has agreed to continue without the primary archive, so the run need not wait
+      // for it.
+      if (effect.away().isPresent()) input = inPlaceInput(which, effect.archive());
+    }
+    return run(input, RunPrinter.Stay.of(detach));
+  }
+
+  private RestoreSource.Input inPlaceInput(WhichPoint which, String from) {
+    return new RestoreSource.Input(
+        volume,
+        which.gid(),
+        which.at(),
+        which.label(),
+        which.maxGap(),
+        from,
+        discard ? true : null);
+  }
+}

@@ -1,0 +1,127 @@
+package io.backstay.cli.point;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.terminal.MissingAnswers;
+import io.backstay.client.point.PointClient;
+import io.backstay.seam.Time;
+import io.backstay.workflow.Snapshot;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code snapshot take | enable | disable}. */
+@Command(
+    name = "snapshot",
+    description = "Take and manage snapshots of logged volumes.",
+    footer = "  backstay snapshot take vol0 --label before-upgrade")
+public final class SnapshotCommands {
+  private SnapshotCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new SnapshotCommands())
+        .addSubcommand(new Take().in(shell))
+        .addSubcommand(new Enable().in(shell))
+        .addSubcommand(new Disable().in(shell));
+  }
+
+  @Command(
+      name = "take",
+      description =
+          "Take a snapshot of a logged volume. The snapshot contains all previously"
+              + " acknowledged writes. The command returns when an archive can restore the"
+              + " snapshot. Merges keep snapshots.",
+      footer = "  backstay snapshot take vol0 --label before-upgrade")
+  public static final class Take extends VolumeCommand {
+    private static final DateTimeFormatter MOMENT =
+        DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
+
+    @Option(
+        names = "--label",
+        paramLabel = "L",
+        description = "Label of the snapshot. Several snapshots may have the same label.")
+    private String label;
+
+    @Option(
+        names = "--no-wait",
+        description =
+            "Return as soon as the snapshot is taken, without waiting for it to reach an archive.")
+    private boolean noWait;
+
+    @Override
+    public Integer call() throws Exception {
+      Snapshot.Input input = new Snapshot.Input(volume, label, !noWait, request(shell.time()));
+      return run(input);
+    }
+
+    /** A unique id, because attaching to an earlier run would yield an older snapshot. */
+    private static String request(Time time) {
+      return "%s-%08x".formatted(MOMENT.format(time.now()), time.random().nextInt());
+    }
+  }
+
+  /** Base class of the commands that protect a point from merges or remove that protection. */
+  private abstract static sealed class Keep extends VolumeCommand {
+
+    @Option(
+        names = "--gid",
+        required = true,
+        paramLabel = "G",
+        description = "Generation id of the point.")
+    private long gid;
+
+    @Option(
+        names = "--archive",
+        paramLabel = "SERVER",
+        description =
+            "Apply only to this archive. Default: all archives that store the" + " volume.")
+    private String archive;
+
+    abstract boolean kept();
+
+    @Override
+    public Integer call() throws Exception {
+      PointClient.Kept kept =
+          print(shell.client().points().keep(volume, gid, kept(), archive), Keep::text);
+      String attempted =
+          "%s snapshot %d of %s".formatted(kept() ? "enable" : "disable", gid, volume);
+      return MissingAnswers.end(shell.output(), kept.notDone(), attempted);
+    }
+
+    private static String text(PointClient.Kept kept) {
+      return "%s: point %d on %s is %s by merges"
+          .formatted(
+              kept.volume(),
+              kept.gid(),
+              String.join(", ", kept.archives()),
+              kept.kept() ? "kept" : "not kept");
+    }
+  }
+
+  @Command(
+      name = "enable",
+      description = "Treat a point as a snapshot, so that merges keep it.",
+      footer = "  backstay snapshot enable vol0 --gid 7")
+  static final class Enable extends Keep {
+
+    @Override
+    boolean kept() {
+      return true;
+    }
+  }
+
+  @Command(
+      name = "disable",
+      description =
+          "Allow merges to remove a snapshot. The snapshot remains until the next" + " merge.",
+      footer = "  backstay snapshot disable vol0 --gid 7")
+  static final class Disable extends Keep {
+
+    @Override
+    boolean kept() {
+      return false;
+    }
+  }
+}

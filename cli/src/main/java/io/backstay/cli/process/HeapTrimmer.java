@@ -1,0 +1,56 @@
+package io.backstay.cli.process;
+
+import io.backstay.seam.Time;
+import java.time.Duration;
+
+/**
+ * Keeps the heap close to the size of its live objects, regardless of the heap limit (rule G5).
+ * Without this class, the serial collector would delay its first full collection until garbage
+ * reached the limit, which is gigabytes on a large host.
+ */
+final class HeapTrimmer {
+  /** A heap smaller than this is left alone. */
+  private static final long SMALL_BYTES = 96 << 20;
+
+  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+
+  /**
+   * A large heap that has stopped growing is collected at this interval, because the work that
+   * needed it may have finished.
+   */
+  private static final Duration LARGE_EVERY = Duration.ofMinutes(5);
+
+  private final Time time;
+
+  HeapTrimmer(Time time) {
+    this.time = time;
+  }
+
+  /** Runs until the process exits. */
+  void run() {
+    Runtime runtime = Runtime.getRuntime();
+    long trimmedBytes = 0;
+    long trimmedNanos = time.nanos();
+    try {
+      while (true) {
+        time.sleep(LOOK_EVERY);
+        Duration since = Duration.ofNanos(time.nanos() - trimmedNanos);
+        if (!isDue(runtime.totalMemory(), trimmedBytes, since)) continue;
+        runtime.gc();
+        trimmedBytes = runtime.totalMemory();
+        trimmedNanos = time.nanos();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * @param trimmedBytes size of the heap after the last full collection
+   * @param since time since that collection
+   */
+  static boolean isDue(long heapBytes, long trimmedBytes, Duration since) {
+    return heapBytes > SMALL_BYTES
+        && (heapBytes > trimmedBytes + trimmedBytes / 2 || since.compareTo(LARGE_EVERY) > 0);
+  }
+}

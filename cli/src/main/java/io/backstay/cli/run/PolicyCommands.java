@@ -1,0 +1,177 @@
+package io.backstay.cli.run;
+
+import io.backstay.cli.command.AtOnce;
+import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.DailyTime;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.GroupClient;
+import io.backstay.client.schedule.Keep;
+import io.backstay.client.schedule.ListedPolicy;
+import io.backstay.client.schedule.NewPolicy;
+import io.backstay.model.Names;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.workflow.Span;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * {@code policy add | list | remove}: sets up backups, copies and retention for many volumes with
+ * one command. A policy is a set of schedules named after it.
+ */
+@Command(
+    name = "policy",
+    description =
+        "Apply one backup policy to many volumes, including those added later: how often to"
+            + " back up, how long to keep points, and where to store a second copy.",
+    footer = {
+      "  backstay policy add vms --volumes 'vm*' --every 1h --keep 14d,12m --copy a1",
+      "  backstay policy list"
+    })
+public final class PolicyCommands {
+
+  private PolicyCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new PolicyCommands())
+        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new ListAll().in(shell))
+        .addSubcommand(new Remove().in(shell));
+  }
+
+  @Command(
+      name = "add",
+      description = {
+        "Add a policy for volumes selected by name or pattern. Volumes that are added later"
+            + " are covered, too.",
+        "A volume with no points gets a full backup first. Plain volumes then get a new point"
+            + " at each interval. Logged volumes are backed up continuously, regardless of the"
+            + " interval."
+      },
+      footer = {
+        "  backstay policy add vms --volumes 'vm*' --every 1h --keep 14d,12m --copy a1",
+        "  backstay policy add all --volumes '*' --every 1d --keep 30d"
+      })
+  static final class Add extends ShellCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the policy.")
+    private String name;
+
+    @Option(
+        names = "--volumes",
+        required = true,
+        paramLabel = "NAMES",
+        description = "Volumes, separated by commas. '*' matches any characters.")
+    private String volumes;
+
+    @Option(
+        names = "--every",
+        required = true,
+        paramLabel = "TIME",
+        description = "Back up at this interval: 1h, 1d.")
+    private String every;
+
+    @Option(
+        names = "--keep",
+        paramLabel = "LIST",
+        description =
+            "How long to keep points, such as 14d,12m: one point for each of the last 14 days"
+                + " and 12 months. The units h, d, w, m and y mean hours, days, weeks, months and"
+                + " years. All points of the last 2 days are kept as well. Applies to every copy"
+                + " that has no retention policy of its own. Default: all points are kept.")
+    private String keep;
+
+    @Option(
+        names = "--copy",
+        split = ",",
+        paramLabel = "SERVER",
+        description = "Archives that receive a copy of each point.")
+    private List<String> copies = List.of();
+
+    @Option(
+        names = "--time-zone",
+        paramLabel = "ZONE",
+        description =
+            "Time zone that defines day boundaries for --keep. Default: this host's time zone.")
+    private String zone;
+
+    @Mixin private AtOnce atOnce;
+
+    @Override
+    public Integer call() throws Exception {
+      Optional<RetentionPolicy> kept =
+          Optional.ofNullable(keep).map(text -> Keep.parse(text, DailyTime.zone(zone)));
+      var policy = new NewPolicy(name, volumes, Span.parse(every), kept, copies, atOnce.number());
+      GroupClient client = shell.client();
+      ScheduleCommands.print(
+          shell,
+          client.schedules().addPolicy(policy),
+          "%s, every %s, keeps %s%s"
+              .formatted(
+                  volumes,
+                  every,
+                  kept.map(Keep::words).orElse("all points"),
+                  copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies)));
+      if (kept.isPresent())
+        RetentionText.tell(
+            shell,
+            client.volumes().records().keySet().stream()
+                .filter(Names.matching(volumes).asMatchPredicate())
+                .sorted()
+                .toList());
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "list",
+      description =
+          "List policies and the volumes that they currently cover. 'backstay schedule list'"
+              + " shows when their runs start, and how the last ones ended.",
+      footer = "  backstay policy list")
+  static final class ListAll extends ShellCommand {
+
+    @Override
+    public Integer call() throws Exception {
+      List<ListedPolicy> rows = shell.client().schedules().policies();
+      shell.output().list(rows, () -> table(rows));
+      return 0;
+    }
+
+    private static String table(List<ListedPolicy> rows) {
+      if (rows.isEmpty()) return "no policies; for examples, see: backstay policy add --help";
+      Table table = new Table("policy", "volumes", "covers now", "when", "keeps", "copies");
+      for (ListedPolicy row : rows)
+        table.row(
+            row.policy(),
+            row.volumes(),
+            row.covers().size() == 1 ? "1 volume" : row.covers().size() + " volumes",
+            row.when(),
+            row.keep().orElse("all points"),
+            row.copies().isEmpty() ? null : String.join(", ", row.copies()));
+      return table.toString();
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Remove a policy. The volumes, their points and their copies are kept. The policy"
+              + " no longer backs up the volumes or removes their old points.",
+      footer = "  backstay policy remove vms")
+  static final class Remove extends ShellCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the policy.")
+    private String name;
+
+    @Override
+    public Integer call() throws Exception {
+      ScheduleCommands.print(shell, shell.client().schedules().removePolicy(name), "removed");
+      return 0;
+    }
+  }
+}

@@ -1,0 +1,206 @@
+package io.backstay.cli.run;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.run.RunClient;
+import io.backstay.client.run.RunHandle;
+import io.backstay.worker.RunKey;
+import io.backstay.workflow.RunInput;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code run list | show | wait | approve | cancel}. */
+@Command(
+    name = "run",
+    description = "List, show, wait for, approve and cancel workflow runs.",
+    footer = "  backstay run list")
+public final class RunCommands {
+  private RunCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new RunCommands())
+        .addSubcommand(new ListAll().in(shell))
+        .addSubcommand(new Show().in(shell))
+        .addSubcommand(new Wait().in(shell))
+        .addSubcommand(new Approve().in(shell))
+        .addSubcommand(new Cancel().in(shell));
+  }
+
+  @Command(
+      name = "list",
+      description =
+          "List runs, newest first. If Temporal does not answer, lists the operations known"
+              + " to the servers.",
+      footer = "  backstay run list --volume vol0")
+  static final class ListAll extends ShellCommand {
+    private static final int MOST = 100;
+
+    @Option(
+        names = "--volume",
+        paramLabel = "NAME",
+        description = "List only runs for this volume.")
+    private String volume;
+
+    @Option(names = "--open", description = "List only runs that are in progress.")
+    private boolean open;
+
+    @Option(
+        names = "--limit",
+        paramLabel = "N",
+        defaultValue = "" + MOST,
+        description = "Maximum number of runs. Default: ${DEFAULT-VALUE}.")
+    private int limit;
+
+    @Override
+    public Integer call() throws Exception {
+      return print(
+          shell
+              .client()
+              .runs()
+              .list(
+                  Optional.ofNullable(volume),
+                  open ? RunClient.Which.OPEN : RunClient.Which.ALL,
+                  limit),
+          ListAll::table,
+          "list runs");
+    }
+
+    private static String table(List<RunClient.Listed> rows) {
+      if (rows.isEmpty()) return "no runs";
+      Table table = new Table("id", "type", "volume", "state", "started", "ended", "flags");
+      for (RunClient.Listed row : rows) {
+        table.row(
+            row.workflowId().or(row::operation).orElse("?"),
+            row.type(),
+            row.volume().orElse(null),
+            row.state().toLowerCase(Locale.ROOT).replace('_', ' '),
+            Quantity.time(row.started()),
+            row.ended().map(Quantity::time).orElse(null),
+            row.flags().isEmpty()
+                ? null
+                : row.flags().stream()
+                    .map(flag -> flag.name().toLowerCase(Locale.ROOT))
+                    .collect(Collectors.joining(" ")));
+      }
+      return table.toString();
+    }
+  }
+
+  @Command(
+      name = "show",
+      description =
+          "Show the progress of a run, what it is waiting for, and its result; then list"
+              + " earlier runs of that workflow id.",
+      footer = "  backstay run show full-backup/vol0")
+  static final class Show extends ShellCommand {
+    @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
+    private String id;
+
+    @Option(
+        names = "--run",
+        paramLabel = "RUNID",
+        description = "Show this run instead of the latest one with that workflow id.")
+    private UUID runId;
+
+    @Override
+    public Integer call() throws Exception {
+      print(
+          shell.client().runs().show(new RunKey(id, runId == null ? "" : runId.toString())),
+          RunText::of);
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "wait",
+      description = "Wait until a run ends and print its result or error.",
+      footer = "  backstay run wait full-backup/vol0")
+  static final class Wait extends ShellCommand {
+    @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
+    private String id;
+
+    @Override
+    public Integer call() throws Exception {
+      RunPrinter printer = new RunPrinter(shell);
+      return printer.print(printer.await(shell.client().runs().attach(id)));
+    }
+  }
+
+  @Command(
+      name = "approve",
+      description =
+          "Allow a run to destroy data or to use a new path. A run that you start with"
+              + " backstay is already approved. A run started in Temporal waits for approval. Asks"
+              + " you to type the volume's name if data would be destroyed.",
+      footer = "  backstay run approve clear-volume/vol0")
+  static final class Approve extends ShellCommand {
+    @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
+    private String id;
+
+    @Option(names = "--yes", description = "Do not ask for confirmation.")
+    private boolean yes;
+
+    @Override
+    public Integer call() throws Exception {
+      RunClient runs = shell.client().runs();
+      RunClient.Unapproved waiting = runs.previewApproval(id);
+      RunInput<?> input = waiting.input();
+      shell.output().say(input.summary());
+      if (input.needsGrant() && !yes)
+        new Confirmation(shell).ask(input.volume(), "data of " + input.volume());
+      print(
+          runs.approve(waiting),
+          approved ->
+              "approved: %s; to follow the run: backstay run wait %s"
+                  .formatted(approved.run(), id));
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "cancel",
+      description =
+          "Cancel a run. The data copied so far is kept, and the next run of the same kind"
+              + " resumes from there. If the run's server is down, the command returns as soon as"
+              + " the cancellation is stored; the cancellation takes effect before the server"
+              + " resumes the work.",
+      footer = "  backstay run cancel full-backup/vol0")
+  static final class Cancel extends ShellCommand {
+
+    @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
+    private String id;
+
+    @Option(names = "--detach", description = "Return at once.")
+    private boolean detach;
+
+    @Override
+    public Integer call() throws Exception {
+      RunClient runs = shell.client().runs();
+      RunClient.Ended cancelled = runs.cancel(id);
+      print(
+          detach
+              ? cancelled
+              : runs.awaitCancellation(cancelled, note -> shell.output().say(Quantity.times(note))),
+          Cancel::text);
+      return 0;
+    }
+
+    private static String text(RunClient.Ended ended) {
+      String state = ended.workflowId() + ": " + ended.state().toLowerCase(Locale.ROOT);
+      return ended.state().equals("CANCELLED")
+          ? state + "; " + RunHandle.left(ended.workflowId())
+          : state;
+    }
+  }
+}

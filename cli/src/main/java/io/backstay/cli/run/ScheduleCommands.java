@@ -1,0 +1,141 @@
+package io.backstay.cli.run;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.LocalTime;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.time.Instant;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code schedule add | list | pause | resume | trigger | backfill | remove}. */
+@Command(
+    name = "schedule",
+    description = "Start runs automatically, for one volume or many.",
+    footer = {
+      "  backstay schedule add offsite --run replicate --to a1 --volumes 'db-*' --every 1h",
+      "  backstay schedule list"
+    })
+public final class ScheduleCommands {
+  private ScheduleCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new ScheduleCommands())
+        .addSubcommand(new AddSchedule().in(shell))
+        .addSubcommand(new ListSchedules().in(shell))
+        .addSubcommand(new Pause().in(shell))
+        .addSubcommand(new Resume().in(shell))
+        .addSubcommand(new Trigger().in(shell))
+        .addSubcommand(new Remove().in(shell))
+        .addSubcommand(new Backfill().in(shell));
+  }
+
+  static void print(Shell shell, ScheduleClient.Changed changed, String words) {
+    String later =
+        changed
+            .waitsFor()
+            .map(why -> "\nthis takes effect as soon as Temporal is back: " + why)
+            .orElse("");
+    shell.output().object(changed, () -> changed.schedule() + ": " + words + later);
+  }
+
+  abstract static class Change extends ShellCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
+    String name;
+
+    abstract ScheduleClient.Changed change(ScheduleClient schedules)
+        throws RefusedException, IOException, InterruptedException;
+
+    @Override
+    public Integer call() throws Exception {
+      ScheduleClient.Changed changed = change(shell.client().schedules());
+      ScheduleCommands.print(shell, changed, changed.change());
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "pause",
+      description = "Pause a schedule. No runs start until you use 'schedule resume'.",
+      footer = "  backstay schedule pause offsite")
+  static final class Pause extends Change {
+    @Override
+    ScheduleClient.Changed change(ScheduleClient schedules)
+        throws RefusedException, IOException, InterruptedException {
+      return schedules.pause(name);
+    }
+  }
+
+  @Command(
+      name = "resume",
+      description = "Continue after a pause.",
+      footer = "  backstay schedule resume offsite")
+  static final class Resume extends Change {
+    @Override
+    ScheduleClient.Changed change(ScheduleClient schedules)
+        throws RefusedException, IOException, InterruptedException {
+      return schedules.resume(name);
+    }
+  }
+
+  @Command(
+      name = "trigger",
+      description = "Run a schedule now. Volumes whose last run is still in progress are skipped.",
+      footer = "  backstay schedule trigger offsite")
+  static final class Trigger extends Change {
+    @Override
+    ScheduleClient.Changed change(ScheduleClient schedules)
+        throws RefusedException, IOException, InterruptedException {
+      return schedules.trigger(name);
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description = "Delete the schedule. The points and copies created by its runs are kept.",
+      footer = "  backstay schedule remove offsite")
+  static final class Remove extends Change {
+    @Override
+    ScheduleClient.Changed change(ScheduleClient schedules)
+        throws RefusedException, IOException, InterruptedException {
+      return schedules.remove(name);
+    }
+  }
+
+  @Command(
+      name = "backfill",
+      description = "Catch up on the runs missed in a period. They run one at a time.",
+      footer = "  backstay schedule backfill nightly --from 2026-12-18 --to '2026-12-20 08:00'")
+  static final class Backfill extends ShellCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
+    private String name;
+
+    @Option(
+        names = "--from",
+        required = true,
+        paramLabel = "TIME",
+        description = "Start of the period.")
+    private String from;
+
+    @Option(
+        names = "--to",
+        required = true,
+        paramLabel = "TIME",
+        description = "End of the period.")
+    private String to;
+
+    @Override
+    public Integer call() throws Exception {
+      LocalTime clock = LocalTime.ofThisMachine();
+      Instant begin = clock.read(from, shell.time().now());
+      Instant end = clock.read(to, shell.time().now());
+      ScheduleCommands.print(
+          shell, shell.client().schedules().backfill(name, begin, end), "starting the missed runs");
+      return 0;
+    }
+  }
+}

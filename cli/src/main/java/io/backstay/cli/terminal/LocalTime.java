@@ -1,0 +1,113 @@
+package io.backstay.cli.terminal;
+
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.OffsetDateTime;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.time.temporal.ChronoUnit;
+import java.time.zone.ZoneOffsetTransition;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Formats and parses human-readable times in one time zone. A time printed in a table can be passed
+ * to {@code --at}. JSON output uses UTC.
+ */
+public record LocalTime(ZoneId zone) {
+  private static final DateTimeFormatter SHOWN =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm:ss xxx");
+  private static final Pattern UTC =
+      Pattern.compile(
+          "(?<![\\w'\"/.-])\\d{4}-\\d{2}-\\d{2}T\\d{2}:\\d{2}(:\\d{2}(\\.\\d+)?)?Z(?![\\w'\"/-])");
+
+  /** An offset after a time: "+0100" or "+01:00", with or without a leading space. */
+  private static final Pattern OFFSET =
+      Pattern.compile("(:\\d\\d(?:\\.\\d+)?)\\s*([+-]\\d\\d):?(\\d\\d)$");
+
+  /** The time zone of this host, or the one in the TZ variable. */
+  public static LocalTime ofThisMachine() {
+    return new LocalTime(ZoneId.systemDefault());
+  }
+
+  /**
+   * Such as "2026-11-21 17:00:00 +09:00". Rounded up to the second, so that passing a point's time
+   * to {@code --at} selects that point and not the previous one.
+   */
+  String text(Instant time) {
+    Instant second = time.truncatedTo(ChronoUnit.SECONDS);
+    return SHOWN.format((second.equals(time) ? second : second.plusSeconds(1)).atZone(zone));
+  }
+
+  /**
+   * Converts all UTC times in a text to the format of {@link #text}. Times in quotes or paths are
+   * part of a name and are left unchanged.
+   */
+  String in(String words) {
+    return UTC.matcher(words)
+        .replaceAll(found -> text(OffsetDateTime.parse(found.group()).toInstant()));
+  }
+
+  /**
+   * Parses a time in the format of {@link #text}, or "2026-11-21T08:00:00Z", or "now". Without an
+   * offset, "2026-11-21 08:00" and "2026-11-21" (midnight) are in this zone.
+   *
+   * @throws IllegalArgumentException with a message that explains the valid formats
+   */
+  public Instant read(String text, Instant now) {
+    String written = text.strip();
+    if (written.equalsIgnoreCase("now")) return now;
+    String iso =
+        OFFSET
+            .matcher(written)
+            .replaceFirst("$1$2:$3")
+            .replaceFirst("\\s+(?=Z$)", "")
+            .replaceFirst("\\s+", "T");
+    try {
+      return OffsetDateTime.parse(iso).toInstant();
+    } catch (DateTimeParseException noOffset) {
+      return local(iso, text);
+    }
+  }
+
+  private Instant local(String iso, String text) {
+    try {
+      return iso.contains("T")
+          ? only(LocalDateTime.parse(iso), text)
+          : LocalDate.parse(iso).atStartOfDay(zone).toInstant();
+    } catch (DateTimeParseException e) {
+      throw new IllegalArgumentException(
+          "'%s' is not a valid time: use 2026-11-21T08:00:00Z, or '2026-11-21 08:00' for this host's time zone (%s)"
+              .formatted(text, zone),
+          e);
+    }
+  }
+
+  /** If a clock change skips or repeats the hour, the user must specify an unambiguous time. */
+  private Instant only(LocalDateTime local, String text) {
+    List<ZoneOffset> offsets = zone.getRules().getValidOffsets(local);
+    if (offsets.size() == 1) return local.toInstant(offsets.getFirst());
+    ZoneOffsetTransition change = zone.getRules().getTransition(local);
+    throw new IllegalArgumentException(
+        "'%s' %s in %s because of a clock change: use '%s' or '%s'"
+            .formatted(
+                text,
+                offsets.isEmpty() ? "does not exist" : "occurred twice",
+                zone,
+                earlier(local, change),
+                later(local, change)));
+  }
+
+  private String earlier(LocalDateTime local, ZoneOffsetTransition change) {
+    return text(
+        local.toInstant(change.isGap() ? change.getOffsetAfter() : change.getOffsetBefore()));
+  }
+
+  private String later(LocalDateTime local, ZoneOffsetTransition change) {
+    return text(
+        local.toInstant(change.isGap() ? change.getOffsetBefore() : change.getOffsetAfter()));
+  }
+}

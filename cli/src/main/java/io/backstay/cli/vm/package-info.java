@@ -1,0 +1,2 @@
+/** The commands for virtual machines. */
+package io.backstay.cli.vm;

@@ -1,7 +1,0 @@
-package io.backstay.command;
-
-/** Runs one command line in this process, as the executable would. */
-public interface CommandRunner {
-  /** Returns the exit code. */
-  int run(Shell shell, String... arguments);
-}

@@ -1,2 +1,0 @@
-/** {@code backstay doctor}: what is wrong in the group, and the command that helps (rule P8). */
-package io.backstay.doctor;

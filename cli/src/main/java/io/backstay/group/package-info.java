@@ -1,2 +1,0 @@
-/** The group on this machine: its directory with configuration, keys and certificates (rule K8). */
-package io.backstay.group;

@@ -1,2 +1,0 @@
-/** Commands of the administrator around the moment of a backup. */
-package io.backstay.hook;

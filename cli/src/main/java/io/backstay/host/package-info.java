@@ -1,2 +1,0 @@
-/** Lets hosts join a group that was made on another host. */
-package io.backstay.host;

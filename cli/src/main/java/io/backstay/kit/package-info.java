@@ -1,2 +1,0 @@
-/** Keys and configuration of a group in one encrypted file (rule P15). */
-package io.backstay.kit;

@@ -1,2 +1,0 @@
-/** Shell completion, manual pages, and the file with default options. */
-package io.backstay.manual;

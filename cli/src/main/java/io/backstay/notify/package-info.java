@@ -1,2 +1,0 @@
-/** Sends notifications of findings (rule P16). */
-package io.backstay.notify;

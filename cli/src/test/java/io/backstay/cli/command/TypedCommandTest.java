@@ -1,0 +1,92 @@
+package io.backstay.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.host.group.CommandLog;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Layout;
+import io.backstay.model.GivenCommand;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Time;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rule N7: who did what, and when. */
+class TypedCommandTest {
+  @TempDir private Path directory;
+  private Layout layout;
+
+  @BeforeEach
+  void aGroup() throws Exception {
+    layout = new Layout(directory);
+    layout.make();
+    new GroupFile(
+            GroupFile.FORMAT,
+            "g",
+            "h1",
+            Instant.EPOCH,
+            new GroupFile.TemporalPlace("t:1", "", "n", false),
+            List.of(new ServerRecord("a0", Role.ARCHIVE, "h1", "a0:1", "")))
+        .write(layout);
+  }
+
+  private List<GivenCommand> after(int exit, String line) throws Exception {
+    Shell shell =
+        new Shell(
+            InputStream.nullInputStream(),
+            System.out,
+            System.err,
+            Map.of("BACKSTAY_DIR", directory.toString(), "SUDO_USER", "alice"),
+            Time.system());
+    assertThat(
+            new TypedCommand(shell, "backstay " + line, List.of(line.split(" "))).run(() -> exit))
+        .isEqualTo(exit);
+    return new CommandLog(layout).newest(10);
+  }
+
+  @Test
+  void theLogRecordsModifyingCommandsWithoutSecrets() throws Exception {
+    for (String question :
+        List.of(
+            "-o json status",
+            "volume list",
+            "--dir /srv/x run show full-backup/vol0",
+            "undelete",
+            "volume clear vol0 --dry-run")) assertThat(after(0, question)).isEmpty();
+    assertThat(after(2, "volume clear")).as("wrong usage").isEmpty();
+    after(4, "-o json volume clear show");
+    after(0, "notify set --webhook https://chat.example/secret");
+    assertThat(after(0, "undelete vol0"))
+        .extracting(
+            GivenCommand::user, GivenCommand::host, GivenCommand::exit, GivenCommand::command)
+        .containsExactly(
+            org.assertj.core.groups.Tuple.tuple(
+                "alice", "h1", 4, "backstay -o json volume clear show"),
+            org.assertj.core.groups.Tuple.tuple("alice", "h1", 0, "backstay notify set"),
+            org.assertj.core.groups.Tuple.tuple("alice", "h1", 0, "backstay undelete vol0"));
+  }
+
+  @Test
+  void aDamagedLineDoesNotHideTheOthers() throws Exception {
+    after(0, "down");
+    Files.writeString(layout.log("commands"), "{\"at\":", java.nio.file.StandardOpenOption.APPEND);
+    Files.writeString(layout.log("commands"), "\n", java.nio.file.StandardOpenOption.APPEND);
+    assertThat(after(0, "up")).hasSize(2);
+  }
+
+  /** Servers on all hosts can read the log. */
+  @Test
+  void theLogOmitsHookCommands() throws Exception {
+    assertThat(after(0, "volume hook --before-cut PASSWORD=a db --after-cut=PASSWORD=b"))
+        .extracting(GivenCommand::command)
+        .containsExactly("backstay volume hook db");
+  }
+}

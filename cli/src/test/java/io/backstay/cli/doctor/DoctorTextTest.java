@@ -1,0 +1,103 @@
+package io.backstay.cli.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Schema;
+import io.backstay.client.status.Diagnosis;
+import io.backstay.client.status.DoctorReport;
+import io.backstay.client.status.Finding;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.recovery.Way;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** The text and JSON of a diagnosis (rule P8). */
+class DoctorTextTest {
+  private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
+  private static final DoctorReport DIAGNOSIS =
+      new DoctorReport(
+          NOW,
+          List.of(
+              new Finding(
+                  "archive-away/a0",
+                  "archive-away",
+                  Optional.empty(),
+                  Optional.of("a0"),
+                  Optional.of(NOW),
+                  List.of("a0 does not answer"),
+                  "restart",
+                  false,
+                  Optional.of("mount its disk"),
+                  Optional.of("backstay up"),
+                  Optional.empty(),
+                  List.of(new Finding.RuledOut("replicate", "no other archive has it")),
+                  List.of(
+                      new Finding.Otherwise(
+                          "vol0",
+                          "replicate",
+                          Optional.of("backstay primary set vol0 a1"),
+                          Optional.empty())))),
+          List.of("which points a0 has"));
+
+  @Test
+  void eachFindingIsExplained() throws IOException {
+    String page =
+        Files.readString(
+            Path.of(System.getProperty("backstay.root", ".."))
+                .resolve("docs/reference/findings.md"));
+    assertThat(Problem.Kind.values())
+        .allMatch(kind -> page.contains("`%s`".formatted(kind.word())));
+  }
+
+  @Test
+  void textOutputShowsTheCommandAndTheAlternatives() {
+    assertThat(DoctorText.of(DIAGNOSIS).lines())
+        .containsExactly(
+            "1 finding",
+            "",
+            "a0: archive-away since " + Quantity.time(NOW),
+            "  found: a0 does not answer",
+            "  not:   replicate: no other archive has it",
+            "  first: mount its disk",
+            "  next:  backstay up",
+            "  if it is permanently lost:",
+            "    vol0: backstay primary set vol0 a1; loses: nothing",
+            "",
+            "could not check:",
+            "  which points a0 has");
+  }
+
+  @Test
+  void jsonOutputMatchesTheSchema() {
+    JsonNode json = Cbor.json().valueToTree(DIAGNOSIS);
+    assertThat(Schema.of("doctor").misfits(json)).isEmpty();
+  }
+
+  @Test
+  void commandsTargetTheNamedGroup() {
+    Problem problem =
+        new Problem(
+            Problem.Kind.ARCHIVE_AWAY,
+            Problem.Subject.server("a0"),
+            "a0 does not answer",
+            Remedy.harmless(
+                Way.RESTART, new Step.Signal("KILL", 7), new Step.Up(List.of("a0", "a1"))));
+    assertThat(
+            Diagnosis.only(Instant.EPOCH, problem)
+                .report(Optional.of(Path.of("/srv/g")))
+                .findings()
+                .getFirst()
+                .next())
+        .contains("kill -KILL 7 && backstay --dir /srv/g up --replace a0,a1");
+  }
+}

@@ -1,0 +1,125 @@
+package io.backstay.cli.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.cli.command.Shell;
+import io.backstay.client.status.Diagnosis;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.model.RefusedException;
+import io.backstay.recovery.Way;
+import io.backstay.seam.Time;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** Servers are restarted. Only a person can confirm that missing files are lost (rule P10). */
+class ServerRepairsTest {
+  private static final PrintStream NOWHERE = new PrintStream(OutputStream.nullOutputStream());
+
+  private static final Step UP = new Step.Up(List.of());
+
+  private ServerRepairs repairs(boolean agreed) {
+    Shell shell =
+        new Shell(
+            InputStream.nullInputStream(), NOWHERE, NOWHERE, Map.of("TERM", "dumb"), Time.system());
+    return new ServerRepairs(shell, agreed);
+  }
+
+  private List<String> plan(boolean agreed, Diagnosis found) throws Exception {
+    return repairs(agreed).plan(found).stream()
+        .map(step -> step.command().replace("backstay ", ""))
+        .toList();
+  }
+
+  private static Problem problem(String server, Remedy remedy) {
+    return new Problem(
+        Problem.Kind.ARCHIVE_AWAY,
+        Problem.Subject.server(server),
+        "its directory is empty",
+        remedy);
+  }
+
+  private static Problem away(String server, Step... steps) {
+    return problem(server, Remedy.harmless(Way.RESTART, steps));
+  }
+
+  private static Problem lost(String server) {
+    return problem(server, Remedy.harmless(Way.REPLACE, new Step.Up(List.of(server))));
+  }
+
+  private static Diagnosis found(Problem... problems) {
+    return new Diagnosis(Instant.EPOCH, List.of(problems), List.of());
+  }
+
+  @Test
+  void oneCommandRestartsAllServers() throws Exception {
+    assertThat(plan(false, found(away("a0", UP), away("a1", UP)))).containsExactly("up");
+  }
+
+  @Test
+  void missingFilesAreNotAbandonedWithoutAnOperator() throws Exception {
+    Diagnosis lost = found(lost("a0"));
+    assertThatThrownBy(() -> repairs(false).repair(lost))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            refused -> assertThat(refused.refusal().next()).contains("connect it", "--yes"));
+
+    assertThat(plan(true, lost)).containsExactly("up --replace a0");
+  }
+
+  /** 'up' waits for all servers, so it would fail while one hangs or has no files. */
+  @Test
+  void theGroupIsStartedOnceAsTheLastStep() throws Exception {
+    assertThat(
+            plan(
+                true,
+                found(lost("c0"), away("p0", UP), lost("a0"), away("a1", new Step.Kick("v"), UP))))
+        .containsExactly("kick v", "up --replace a0,c0");
+  }
+
+  @Test
+  void transfersThatFailedWhileAServerWasUnreachableAreRetried() throws Exception {
+    Problem late =
+        new Problem(
+            Problem.Kind.DIFFS_NOT_ACCEPTED,
+            new Problem.Subject(
+                Optional.of("v"), Optional.of("a0"), Optional.empty(), Optional.empty()),
+            "connection refused",
+            Remedy.harmless(Way.SEND_AGAIN, new Step.Kick("v")));
+    assertThat(plan(false, found(late))).isEmpty();
+    assertThat(ServerRepairs.transfers(found(late, late, away("a0", UP))))
+        .containsExactly(new Step.Kick("v"));
+  }
+
+  @Test
+  void aDeadHostDoesNotBlockOtherRepairs() throws Exception {
+    assertThat(plan(false, found(problem("a1", Remedy.byHand("start h2")), away("p0", UP))))
+        .containsExactly("up");
+  }
+
+  @Test
+  void anUnmountedDiskComesFirst() {
+    Diagnosis found = found(away("p0", UP), problem("a0", Remedy.byHand("mount its disk", UP)));
+    assertThatThrownBy(() -> repairs(true).repair(found))
+        .hasMessageContaining("a manual step is required first");
+  }
+
+  @Test
+  void aFillingDiskDoesNotBlockOtherRepairs() throws Exception {
+    Problem full =
+        new Problem(
+            Problem.Kind.DISK_FILLING,
+            Problem.Subject.server("a0"),
+            "the disk will be full in 2 h",
+            Remedy.byHand("make room on the disk of a0"));
+    assertThat(plan(false, found(full, away("p0", UP)))).containsExactly("up");
+  }
+}

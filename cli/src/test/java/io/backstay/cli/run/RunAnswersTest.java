@@ -1,0 +1,158 @@
+package io.backstay.cli.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.ResultTexts;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.terminal.OutputFormat;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Schema;
+import io.backstay.client.run.Completed;
+import io.backstay.client.run.RunHandle;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.VolumeSettings.Change;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
+import io.backstay.workflow.Apply;
+import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.Drain;
+import io.backstay.workflow.Merge;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.SetVolume;
+import io.backstay.workflow.Snapshot;
+import io.backstay.workflow.Undelete;
+import io.backstay.workflow.VerifySource;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The output of commands after their run has finished, for scripts and for people. */
+class RunAnswersTest {
+  private static final Instant T0 = Instant.parse("2026-11-21T08:00:00Z");
+
+  private static final String SHOWN = Quantity.time(T0);
+
+  static Arguments[] results() {
+    return new Arguments[] {
+      Arguments.of(
+          "snapshot-take",
+          new Snapshot.Result("log0", 9, T0, "before-upgrade", true, "a0"),
+          "log0: gid 9, " + SHOWN + ", before-upgrade, restorable at a0"),
+      Arguments.of(
+          "snapshot-take",
+          new Snapshot.Result("log0", 9, T0, null, false, null),
+          "log0: gid 9, " + SHOWN + ", on its way to the archive"),
+      Arguments.of(
+          "volume-set",
+          new SetVolume.Result(
+              "log0",
+              2,
+              List.of(
+                  new Change("compression", "snappy", "zstd:3"),
+                  new Change("log-rate-limit", "100.0 MiB/s", "none"))),
+          "log0: compression zstd:3, was snappy\nlog0: log-rate-limit none, was 100.0 MiB/s"),
+      Arguments.of(
+          "volume-set",
+          new SetVolume.Result("log0", 2, List.of()),
+          "log0: nothing changed; the volume already has these settings"),
+      Arguments.of(
+          "apply",
+          new Apply.Result("log0", 7, "a0", 5, 4, 1 << 20, 1.5),
+          "log0: gid 7 is now the oldest point on a0; 5 diffs applied, 4 points destroyed, 1.0 MiB"
+              + " freed, 1.5 s"),
+      Arguments.of(
+          "volume-clear",
+          new ClearVolume.Result("log0", 32, 1 << 20, null, null),
+          "log0: cleared, 32 points destroyed, 1.0 MiB freed; the volume was never written to, so no data remains"),
+      Arguments.of(
+          "volume-clear",
+          new ClearVolume.Result("log0", 32, 1 << 20, "/srv/x", T0),
+          "log0: cleared, 32 points deleted, recoverable until "
+              + SHOWN
+              + "; to recover them: backstay undelete log0; the volume's data is in /srv/x"),
+      Arguments.of(
+          "undelete",
+          new Undelete.Result("log0", List.of("a0", "a1"), "s0", null),
+          "log0: points recovered on a0, a1; s0 has recovered the volume's data; to check for remaining problems:"
+              + " backstay doctor log0"),
+      Arguments.of(
+          "merge",
+          new Merge.Result("log0", 3, 9, "a0", 6, 1, 2 << 20, 1 << 20, 5, 1.5),
+          "log0: merged 6 diffs (gid 3 to 9) on a0 into 1 (1.0 MiB, previously 2.0 MiB); 5 points"
+              + " destroyed, 1.5 s"),
+      Arguments.of(
+          "restore",
+          restored(1.25, ChosenPoint.Evidence.NOTHING_WRITTEN),
+          "log0 at gid 9 ("
+              + SHOWN
+              + ", 1.250 s before the requested time, with no writes in between)"
+              + " was restored to n0:/x: 2.0 MiB, 1.0 MiB written, 1.5 s"),
+      Arguments.of(
+          "restore",
+          restored(null, null),
+          "log0 at gid 9 (" + SHOWN + ") was restored to n0:/x: 2.0 MiB, 1.0 MiB written, 1.5 s")
+    };
+  }
+
+  private static Restore.Result restored(Double gap, ChosenPoint.Evidence evidence) {
+    return new Restore.Result(
+        "log0", 9, "n0:/x", 1 << 20, 2 << 20, 1.5, null, T0, gap, evidence, "a0", null, null);
+  }
+
+  @ParameterizedTest
+  @MethodSource("results")
+  void aResultMatchesItsSchemaAndHasAShortSummary(String schema, Object result, String text) {
+    JsonNode answer = Cbor.json().valueToTree(new Completed<>("id", "run", result));
+    assertThat(Schema.of(schema).misfits(answer)).isEmpty();
+    assertThat(ResultTexts.of(result)).hasValue(text);
+  }
+
+  @Test
+  void fieldsAreShownAsTextWithoutSignatures() throws Exception {
+    JsonNode input =
+        Cbor.json()
+            .readTree(
+                """
+                {"volume":"vol0","archives":["a0","a1"],"label":null,"grant":"AAAA",\
+                "with":{"to":"a1"}}\
+                """);
+    assertThat(RunText.fields(input)).isEqualTo("volume vol0, archives a0 a1, with (to a1)");
+  }
+
+  @Test
+  void aCancelledRestoreNamesWhatItLeavesBehind() {
+    assertThat(RunHandle.left("restore/log0/srv/x.img"))
+        .contains(" /srv/x.img.partial", "repeat the command");
+    assertThat(RunHandle.left("restore/log0/n1:/x")).contains(" n1:/x.partial");
+    assertThat(RunHandle.left("full-backup/log0")).startsWith("the data copied so far");
+  }
+
+  @ParameterizedTest
+  @EnumSource(OutputFormat.class)
+  void anUnprovenComparisonAndAnIncompleteDrainExitWith3InEveryFormat(OutputFormat format) {
+    PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
+    Shell shell =
+        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Time.system());
+    shell.format(format);
+
+    assertThat(
+            Stream.of(
+                    new VerifySource.Result("v", 1, "a0", true, 1, 1, T0, null),
+                    new VerifySource.Result("v", 1, "a0", false, 1, 1, T0, "it was written to"),
+                    new Drain.Result("a0", List.of("v"), List.of(), Map.of()),
+                    new Drain.Result("a0", List.of(), List.of(), Map.of("v", "a1 is full")))
+                .map(result -> new RunPrinter(shell).print(new Completed<>("id", "run", result))))
+        .containsExactly(0, 3, 0, 3);
+  }
+}

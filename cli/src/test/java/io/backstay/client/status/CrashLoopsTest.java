@@ -1,0 +1,154 @@
+package io.backstay.client.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.host.group.Layout;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VolumeKind;
+import io.backstay.recovery.Way;
+import io.backstay.wire.Crashes;
+import io.backstay.wire.Crashes.Cause;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Stability;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** Repeated crashes as a finding (rule G6). */
+class CrashLoopsTest {
+  private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
+  private static final List<ServerRecord> ELSEWHERE =
+      List.of(
+          new ServerRecord("a1", Role.ARCHIVE, "far", "far:1", ""),
+          new ServerRecord("p1", Role.PROXY, "far", "far:2", ""),
+          new ServerRecord("p2", Role.PROXY, "third", "third:1", ""));
+
+  private final Map<String, Reply> answers = new HashMap<>();
+
+  private static Crashes crashes(String server, int count, int minutesAgo, Cause cause) {
+    Instant last = NOW.minusSeconds(60L * minutesAgo);
+    return new Crashes(server, count, last.minusSeconds(60), last, cause, "DETAIL");
+  }
+
+  private CrashLoops loops(Crashes... here) {
+    return new CrashLoops(
+        name -> new Layout(Path.of("/g")).log(name).toString(),
+        List.of(here),
+        ELSEWHERE,
+        answers,
+        NOW);
+  }
+
+  private void answer(String server, List<Crashes> crashes, Stability.Delayed... delayed) {
+    answers.put(
+        server,
+        new Reply.ServerFacts(
+            server,
+            Role.ARCHIVE,
+            "n",
+            "g",
+            1,
+            NOW,
+            "test",
+            NOW,
+            Optional.empty(),
+            Optional.empty(),
+            List.of(),
+            new Stability(crashes, List.of(delayed), 96 << 20)));
+  }
+
+  private static Problem problem(Kind kind, String server, Step step) {
+    return new Problem(
+        kind, Problem.Subject.server(server), "seen", Remedy.harmless(Way.RESTART, step));
+  }
+
+  private static List<Problem> away(String server) {
+    return List.of(problem(Kind.ARCHIVE_AWAY, server, new Step.Up(List.of())));
+  }
+
+  @Test
+  void threeCrashesAreOneCriticalFindingWhetherTheServerAnswersOrNot() {
+    CrashLoops loops = loops(crashes("a0", 3, 1, Cause.OUT_OF_MEMORY));
+    List<Problem> found = loops.explain(List.of());
+
+    assertThat(loops.explain(away("a0"))).isEqualTo(found).hasSize(1);
+    assertThat(found.getFirst().id()).isEqualTo("server-crashing/a0");
+    assertThat(found.getFirst().kind().isCritical()).isTrue();
+    assertThat(found.getFirst().line()).contains("a0 has crashed 3 times", "out of memory");
+    assertThat(found.getFirst().remedy().task().orElseThrow()).contains("BACKSTAY_HEAP");
+  }
+
+  @Test
+  void fewOrOldCrashesAreNotAFinding() {
+    assertThat(loops(crashes("a0", 2, 1, Cause.SIGNAL)).explain(List.of())).isEmpty();
+    assertThat(loops(crashes("a0", 9, 16, Cause.SIGNAL)).explain(List.of())).isEmpty();
+  }
+
+  @Test
+  void theFindingLastsWhileWorkIsDelayedAndSaysHowToCancelIt() {
+    answer(
+        "a0",
+        List.of(),
+        new Stability.Delayed(new Stability.Resumed("restore", "vol0", "restore/vol0/x"), 9, NOW),
+        new Stability.Delayed(new Stability.Resumed("export", "vol0", "old"), 9, NOW));
+    Problem found = loops(crashes("a0", 9, 60, Cause.SIGNAL)).explain(List.of()).getFirst();
+
+    assertThat(found.remedy().task().orElseThrow())
+        .contains("backstay run cancel restore/vol0/x", "backstay export vol0 --close old");
+    assertThat(loops().explain(List.of())).as("without a supervisor").hasSize(1);
+  }
+
+  @Test
+  void aServerOnAnotherHostReportsOnlyThatHostsCrashes() {
+    answer("p2", List.of(crashes("a1", 3, 1, Cause.SIGNAL), crashes("a0", 3, 1, Cause.SIGNAL)));
+    assertThat(loops().explain(away("a1"))).isEqualTo(away("a1"));
+
+    answer("p1", List.of(crashes("a1", 3, 1, Cause.SIGNAL)));
+    Problem found = loops().explain(away("a1")).getFirst();
+    assertThat(found.id()).isEqualTo("server-crashing/a1");
+    assertThat(found.remedy().task().orElseThrow()).contains("ssh far backstay server restart a1");
+  }
+
+  @Test
+  void aServerThatCannotStartIsShownAsDownWithTheCauseUntilItAnswers() {
+    CrashLoops loops = loops(crashes("a0", 5, 1, Cause.FAILED_START));
+
+    assertThat(loops.explain(away("a0")))
+        .singleElement()
+        .extracting(Problem::line)
+        .asString()
+        .contains("failed to start: DETAIL", "backstay up");
+    assertThat(loops.explain(List.of())).isEmpty();
+  }
+
+  @Test
+  void aVolumeOfTheServerGetsTheFindingInsteadOfTheAdviceToKick() {
+    var record =
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("vol0")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(4096)
+            .device("/x")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build();
+    var late = List.of(problem(Kind.DIFFS_NOT_ACCEPTED, "a0", new Step.Kick("vol0")));
+
+    assertThat(loops(crashes("a0", 3, 1, Cause.SIGNAL)).explain(record, late))
+        .singleElement()
+        .matches(one -> one.kind() == Kind.SERVER_CRASHING && one.isOfServer());
+    assertThat(loops(crashes("a7", 3, 1, Cause.SIGNAL)).explain(record, late)).isEqualTo(late);
+  }
+}

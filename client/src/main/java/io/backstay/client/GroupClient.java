@@ -1,0 +1,74 @@
+package io.backstay.client;
+
+import io.backstay.client.connection.Connection;
+import io.backstay.client.point.ExportClient;
+import io.backstay.client.point.PointClient;
+import io.backstay.client.recovery.RecoveryClient;
+import io.backstay.client.run.RunClient;
+import io.backstay.client.schedule.RetentionClient;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.client.server.ServerClient;
+import io.backstay.client.status.HostProbe;
+import io.backstay.client.status.StatusClient;
+import io.backstay.client.volume.VolumeClient;
+
+/**
+ * The Java API of one group. The command line is built on it, and docs/scripting.md has an example.
+ *
+ * <p>A client is thread-safe and can be long-lived: connections are opened on first use, and
+ * reopened after a failure. It never prints or prompts. Each destructive operation has a {@code
+ * preview...} method, so that the caller can ask the user first.
+ *
+ * <p>Methods throw {@link io.backstay.model.RefusedException} for expected errors, with a stable
+ * code; {@link io.backstay.wire.UnreachableException} if a required server does not respond; and
+ * {@link IllegalArgumentException} for invalid input. A result that combines several servers'
+ * responses names the servers that did not respond.
+ *
+ * @param probe inspects the host on which this client runs
+ */
+public record GroupClient(Connection connection, HostProbe probe) {
+  /** State, health and diagnosis. */
+  public StatusClient status() {
+    return new StatusClient(connection, probe);
+  }
+
+  /** Starts and follows backups, restores and all other workflows. */
+  public RunClient runs() {
+    return new RunClient(connection);
+  }
+
+  /** Volumes and how they are served. */
+  public VolumeClient volumes() {
+    return new VolumeClient(connection, status());
+  }
+
+  /** Restore points. */
+  public PointClient points() {
+    return new PointClient(connection);
+  }
+
+  /** Restore points as NBD disks. */
+  public ExportClient exports() {
+    return new ExportClient(connection);
+  }
+
+  /** Schedules and policies. */
+  public ScheduleClient schedules() {
+    return new ScheduleClient(connection);
+  }
+
+  /** Retention policies, which determine the points to keep. */
+  public RetentionClient retention() {
+    return new RetentionClient(connection);
+  }
+
+  /** Recoveries and their approval requests. */
+  public RecoveryClient recoveries() {
+    return new RecoveryClient(connection);
+  }
+
+  /** Servers and hosts. */
+  public ServerClient servers() {
+    return new ServerClient(connection);
+  }
+}

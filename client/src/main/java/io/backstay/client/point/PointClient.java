@@ -1,0 +1,187 @@
+package io.backstay.client.point;
+
+import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.ServerAnswers;
+import io.backstay.client.connection.VolumeRecords;
+import io.backstay.model.OperationReport;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.policy.ArchiveChoice;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.workflow.Place;
+import io.backstay.workflow.RestoreSource;
+import io.backstay.workflow.WhichPoint;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The restore points of volumes. The {@code preview} methods are read-only; start the actual
+ * operation with {@link io.backstay.client.run.RunClient#start}.
+ *
+ * <p>An {@code archive} parameter is a server name, or null for the volume's primary archive. All
+ * methods refuse an unknown volume with {@code unknown-volume}.
+ */
+public final class PointClient {
+  private final Servers servers;
+
+  public PointClient(Connection connection) {
+    this.servers = connection.servers();
+  }
+
+  /** Opens a paged listing of a volume's points at one archive. */
+  public ArchivePoints of(String volume, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    return ArchivePoints.of(servers, VolumeRecords.find(servers, volume), archive);
+  }
+
+  /**
+   * Finds a point as a restore would. If the primary archive is unreachable or behind, another one
+   * is chosen.
+   *
+   * @throws RefusedException {@code point-not-reachable} if there is no such point
+   */
+  public FoundPoint find(String volume, WhichPoint which, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    return FoundPoint.of(servers, VolumeRecords.find(servers, volume), which, archive);
+  }
+
+  /** Like {@link #find}, but searches only the given archive. */
+  public ChosenPoint findAt(String volume, WhichPoint which, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    ProtectionRecord record = VolumeRecords.find(servers, volume);
+    return ArchivePoints.of(servers, record, archive).choose(which.wanted(record));
+  }
+
+  /** Which point would be restored, and what is at the target now. */
+  public RestoreEffect previewRestore(String volume, WhichPoint which, String archive, Place target)
+      throws RefusedException, IOException, InterruptedException {
+    return RestoreEffect.of(servers, volume, which, archive, target);
+  }
+
+  /** Which point would replace the content of the volume, and what would be lost. */
+  public InPlaceEffect previewRestore(RestoreSource.Input input)
+      throws RefusedException, IOException, InterruptedException {
+    WhichPoint which = new WhichPoint(input.gid(), input.at(), input.label(), input.maxGap());
+    return InPlaceEffect.of(
+        servers, input.volume(), which, input.archive(), Boolean.TRUE.equals(input.discard()));
+  }
+
+  /**
+   * Which points an apply or a merge would remove.
+   *
+   * @param work a {@link Work.Apply} or {@link Work.Merge}
+   * @param listFrom gid at which the preview rows start
+   */
+  public RemovalPreview previewRemoval(String volume, String archive, Work work, long listFrom)
+      throws RefusedException, IOException, InterruptedException {
+    return RemovalPreview.ask(
+        servers,
+        volume,
+        of(volume, archive).archive(),
+        new Command.PlanRemoval(volume, work, listFrom));
+  }
+
+  /**
+   * Sets whether a point of a logged volume is protected from merges.
+   *
+   * @param archive null for all archives of the volume
+   */
+  public Kept keep(String volume, long gid, boolean kept, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    ProtectionRecord record = VolumeRecords.find(servers, volume);
+    String verb = kept ? "enable" : "disable";
+    ArchiveChoice.requireLog(record, verb + " a snapshot of");
+    List<String> archives = archive == null ? record.copies() : List.of(archive);
+    var answers =
+        ServerAnswers.ask(
+                servers, archives, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class)
+            .orRefused("%s snapshot %d of %s".formatted(verb, gid, volume));
+    return new Kept(volume, gid, kept, answers.done(), answers.notDone());
+  }
+
+  /** Recovers a point that was deleted within the last 7 days. */
+  public Undeleted undelete(String volume, long gid)
+      throws RefusedException, IOException, InterruptedException {
+    String archive = VolumeRecords.find(servers, volume).primary();
+    servers.tell(archive, new Command.UndeletePoint(volume, gid));
+    return new Undeleted(volume, gid, archive);
+  }
+
+  /** The restore drill results stored at the archives, oldest first. */
+  public Partial<List<DrillResult>> drills() throws IOException, InterruptedException {
+    var answers =
+        ServerAnswers.ask(
+            servers,
+            ServerAnswers.names(servers, Role.ARCHIVE),
+            new Command.ListOperations(Command.ListOperations.Which.DRILLS),
+            Reply.Operations.class);
+    return answers.partial(
+        answers.answers().values().stream()
+            .flatMap(answer -> answer.reports().stream())
+            .flatMap(report -> DrillResult.of(report).stream())
+            .sorted(Comparator.comparing(DrillResult::time))
+            .toList());
+  }
+
+  /** A point that was undeleted. */
+  public record Undeleted(String volume, long gid, String archive) {}
+
+  /**
+   * The result of changing a point's protection from merges.
+   *
+   * @param archives the archives that have stored the change
+   * @param notDone servers that failed; if there are any, the exit code is 3
+   */
+  public record Kept(
+      String volume,
+      long gid,
+      boolean kept,
+      List<String> archives,
+      List<ServerAnswers.NotDone> notDone) {}
+
+  /**
+   * A restore drill that succeeded.
+   *
+   * @param ageSeconds age of the point, which is how many seconds of writes a real restore would
+   *     have lost
+   * @param recoverySeconds duration of the restore, including the comparison
+   */
+  public record DrillResult(
+      String kind,
+      Instant time,
+      String volume,
+      String archive,
+      String machine,
+      long gid,
+      double ageSeconds,
+      double recoverySeconds,
+      long bytesCompared,
+      String release) {
+    static Optional<DrillResult> of(OperationReport report) {
+      return report.result().orElse(null) instanceof WorkResult.Drilled drilled
+          ? Optional.of(
+              new DrillResult(
+                  "restore",
+                  report.started(),
+                  report.volume(),
+                  report.server(),
+                  drilled.machine(),
+                  drilled.gid(),
+                  drilled.ageSeconds(),
+                  drilled.seconds(),
+                  drilled.bytesCompared(),
+                  drilled.release()))
+          : Optional.empty();
+    }
+  }
+}

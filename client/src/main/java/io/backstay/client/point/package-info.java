@@ -1,0 +1,2 @@
+/** Restore points and exports. */
+package io.backstay.client.point;

@@ -1,0 +1,174 @@
+package io.backstay.client.recovery;
+
+import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.VolumeRecords;
+import io.backstay.client.run.Approval;
+import io.backstay.client.run.GrantScope;
+import io.backstay.client.run.RunHandle;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.Command;
+import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
+import io.backstay.worker.Recoveries;
+import io.backstay.worker.Runs;
+import io.backstay.workflow.Recover;
+import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.RestoreSource;
+import io.backstay.workflow.RunInput;
+import io.backstay.workflow.RunStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/** Recoveries that are running, and the operator's answers to their questions. */
+public final class RecoveryClient {
+  private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+  private static final int LOOKS_MAX = 600;
+
+  private final Connection connection;
+
+  public RecoveryClient(Connection connection) {
+    this.connection = connection;
+  }
+
+  /** All running recoveries. */
+  public List<Recovery> list() throws UnreachableException {
+    return recoveries().open().stream().map(Recovery::of).toList();
+  }
+
+  /** The pending question of a volume's recovery; empty if there is none. */
+  public Optional<Recover.Question> question(String volume)
+      throws RefusedException, UnreachableException {
+    return recoveries().question(volume);
+  }
+
+  /**
+   * Waits until a recovery asks a question; empty if it finishes without asking.
+   *
+   * @param steps receives the description of each step that the run reaches
+   */
+  public Optional<Recover.Question> awaitQuestion(
+      RunHandle<?> run, String volume, Consumer<String> steps)
+      throws RefusedException, UnreachableException {
+    String step = "";
+    while (!run.endsWithin(Duration.ofSeconds(1))) {
+      Optional<Recover.Question> question = question(volume);
+      if (question.isPresent()) return question;
+      String now = connection.runs().status(run.key()).map(RunStatus::step).orElse(step);
+      if (!now.equals(step)) steps.accept(now);
+      step = now;
+    }
+    return Optional.empty();
+  }
+
+  /** Rejects the data loss that the question describes, which stops the recovery. */
+  public Answered refuse(Recover.Question question) throws RefusedException, UnreachableException {
+    recoveries().refuse(question);
+    return new Answered(question.volume(), false);
+  }
+
+  /**
+   * Approves questions as they come up, until the returned object is closed.
+   *
+   * @param agreed for each volume, the questions that the operator has approved in advance
+   */
+  public AutoCloseable approveWhenAsked(Map<String, Predicate<Recover.Question>> agreed) {
+    return new ApprovalSender(connection.time(), this, agreed);
+  }
+
+  /**
+   * @throws RefusedException {@code not-found} if no recovery of the volume has a pending question
+   */
+  public Recover.Question asked(String volume) throws RefusedException, IOException {
+    return recoveries()
+        .question(volume)
+        .orElseThrow(() ->
+            new RefusedException(
+                Refusal.of(
+                        RefusalCode.NOT_FOUND,
+                        "the recovery of %s is not waiting for approval".formatted(volume))
+                    .next("to see which recoveries are waiting: backstay recover list")));
+  }
+
+  /**
+   * Approves the question. Accepting the loss of the newest writes requires a direct operator
+   * command; a run that replaces data requires a grant (rule U3).
+   */
+  public Answered approve(Recover.Question question)
+      throws RefusedException, IOException, InterruptedException {
+    String volume = question.volume();
+    if (question.run().isEmpty()) {
+      Servers servers = connection.servers();
+      String storage = VolumeRecords.find(servers, volume).storage();
+      servers.tell(storage, new Command.AcceptLoss(volume));
+    } else if (question.run().equals(RecoverRaft.class.getSimpleName())) {
+      Optional<Runs.Open> run = recoveries().run(volume);
+      GrantScope exchange = new GrantScope(DqliteExchange.GRANT, question.id(), Optional.empty());
+      if (run.isPresent())
+        new Approval(connection).give(run.get(), volume, Optional.empty(), exchange);
+    }
+    recoveries().approve(question);
+    if (question.run().equals(RestoreSource.class.getSimpleName())) approveRestore(question);
+    return new Answered(volume, true);
+  }
+
+  /** Approves the separate restore run, which starts only if the question's facts still hold. */
+  private void approveRestore(Recover.Question question)
+      throws RefusedException, IOException, InterruptedException {
+    String volume = question.volume();
+    String restore = "recover/%s/%s".formatted(volume, question.run());
+    for (int look = 0; look < LOOKS_MAX; look++) {
+      Optional<Runs.Open> run = connection.runs().open(restore);
+      Optional<RunInput<?>> input = run.flatMap(Runs.Open::input);
+      if (input.isPresent()) {
+        new Approval(connection).give(run.get(), input.get());
+        return;
+      }
+      if (recoveries().run(volume).isEmpty() || recoveries().question(volume).isPresent()) return;
+      connection.time().sleep(LOOK_EVERY);
+    }
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNREACHABLE, "the recovery has not started the restore yet")
+            .attempted("approve " + question.finding())
+            .next("once the restore has started: backstay run approve " + restore));
+  }
+
+  private Recoveries recoveries() throws UnreachableException {
+    return new Recoveries(connection.runs());
+  }
+
+  /** A running recovery. The finding and the loss are set only while a question is pending. */
+  public record Recovery(
+      String volume, String id, Instant started, Optional<String> finding, Optional<String> loses) {
+    static Recovery of(Recoveries.Open open) {
+      return new Recovery(
+          open.row().volume().orElse(""),
+          open.row().run().workflowId(),
+          open.row().started(),
+          open.question().map(Recover.Question::finding),
+          open.question().map(Recover.Question::loses));
+    }
+  }
+
+  /** An answer that the recovery has received. */
+  public record Answered(String volume, boolean approved) {}
+
+  /** The result of a recovery that repaired only servers, in the same format as a run's result. */
+  public record ServersRepaired(
+      String run, List<String> steps, List<String> done, List<String> nothingToDo) {
+    /**
+     * @param steps the equivalent commands
+     */
+    public static ServersRepaired by(List<String> steps) {
+      return new ServersRepaired(Recover.class.getSimpleName(), steps, List.of(), List.of());
+    }
+  }
+}

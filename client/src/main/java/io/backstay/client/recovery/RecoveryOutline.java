@@ -1,0 +1,41 @@
+package io.backstay.client.recovery;
+
+import io.backstay.client.status.DoctorReport;
+import io.backstay.client.status.Finding;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The steps of a recovery, in order (docs/schemas/recover-plan.json). After each step, the facts
+ * are collected again, so later steps may turn out to be unnecessary, and others may be added.
+ */
+public record RecoveryOutline(List<Step> steps) {
+  /**
+   * @param what the volume or server
+   * @param first a manual step that must be done beforehand
+   * @param command the equivalent command
+   */
+  public record Step(
+      String what,
+      String finding,
+      String way,
+      Optional<String> first,
+      Optional<String> command,
+      boolean needsApproval,
+      Optional<String> loses) {
+    private static Step of(Finding finding) {
+      return new Step(
+          finding.volume().or(finding::server).orElse("group"),
+          String.join("; ", finding.evidence()),
+          finding.way(),
+          finding.first(),
+          finding.next(),
+          finding.needsApproval(),
+          finding.loses());
+    }
+  }
+
+  public static RecoveryOutline of(DoctorReport diagnosis) {
+    return new RecoveryOutline(diagnosis.findings().stream().map(Step::of).toList());
+  }
+}

@@ -1,0 +1,2 @@
+/** Recoveries and their approval requests. */
+package io.backstay.client.recovery;

@@ -1,0 +1,79 @@
+package io.backstay.client.run;
+
+import io.backstay.model.PathPermission;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.RestoreInPlace;
+import io.backstay.model.Work;
+import io.backstay.policy.RestorePlan;
+import io.backstay.wire.CatalogView;
+import io.backstay.workflow.Apply;
+import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.DeletePoint;
+import io.backstay.workflow.Merge;
+import io.backstay.workflow.Place;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.RestoreSource;
+import io.backstay.workflow.RunInput;
+import io.backstay.workflow.SetRetention;
+import java.util.Optional;
+
+/**
+ * The data that a run destroys, as its {@link io.backstay.model.Grant} describes it.
+ *
+ * @param server the only server that may destroy the data; empty to allow any server that has the
+ *     target
+ */
+public record GrantScope(String command, String target, Optional<String> server) {
+  static GrantScope of(RunInput<?> input, ProtectionRecord record, CatalogView group)
+      throws RefusedException {
+    return switch (input) {
+      case ClearVolume.Input clear -> {
+        boolean deletesData = Boolean.TRUE.equals(clear.deleteData());
+        yield new GrantScope(
+            "clear-volume", Work.ClearVolume.target(deletesData), Optional.empty());
+      }
+      case ChangeStandby.Input change ->
+          new GrantScope(
+              "clear-volume", Work.ClearVolume.target(false), Optional.of(change.storage()));
+      case DeletePoint.Input delete ->
+          new GrantScope("delete-point", delete.gid().toString(), at(null, record));
+      case Apply.Input apply -> new GrantScope("apply", gid(apply), at(apply.archive(), record));
+      case Merge.Input merge ->
+          new GrantScope("merge", merge.target(), at(merge.archive(), record));
+      case SetRetention.Input set -> {
+        var work = new Work.SetRetention(Optional.ofNullable(set.policy()), Optional.empty());
+        yield new GrantScope("retain", work.target(), at(set.archive(), record));
+      }
+      case RestoreSource.Input _ ->
+          new GrantScope(RestoreInPlace.COMMAND, "", Optional.of(record.storage()));
+      case Restore.Input restore ->
+          new GrantScope(
+              "restore", target(group, Place.parse("target", restore.to())), Optional.empty());
+      default -> throw new IllegalArgumentException(input.summary() + " destroys nothing");
+    };
+  }
+
+  /** The grant's target, in the format used by the server on the target's host. */
+  public static String target(CatalogView group, Place target) throws RefusedException {
+    return PathPermission.place(RestorePlan.node(group, target.node()), target.path());
+  }
+
+  private static Optional<String> at(String archive, ProtectionRecord record) {
+    return Optional.of(archive == null ? record.primary() : archive);
+  }
+
+  /** The run must use exactly this point; a lookup by time or label might find a different one. */
+  private static String gid(Apply.Input apply) throws RefusedException {
+    if (apply.gid() != null) return apply.gid().toString();
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.BAD_INPUT,
+                "a run can be approved only if it specifies the point by gid")
+            .attempted("approve " + apply.summary())
+            .next("cancel the run, and start it again with a gid from 'backstay point list'"));
+  }
+}

@@ -1,0 +1,77 @@
+package io.backstay.client.run;
+
+import io.backstay.model.PathPermission;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogView;
+import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.Place;
+import io.backstay.workflow.RecoverRaft;
+import io.backstay.workflow.Replicate;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.RunInput;
+import io.backstay.workflow.SetVolume;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * All paths named in a run's input: a volume's data and log, a restore target, a replica seed, or
+ * the nodes of a dqlite cluster. Servers use them only with an operator's permission (rule U2).
+ *
+ * @param server the server that uses them; empty for the volume's storage
+ * @param paths each path includes its host, if the input specifies one
+ */
+record NamedPaths(Optional<String> server, List<Place> paths) {
+  static NamedPaths in(RunInput<?> input) {
+    return switch (input) {
+      case AddVolume.Input add -> {
+        Optional<Place> device =
+            Optional.ofNullable(add.device()).map(text -> Place.parse("device", text));
+        Stream<Place> log =
+            Stream.ofNullable(add.log()).map(path -> new Place(device.flatMap(Place::node), path));
+        yield new NamedPaths(
+            Optional.ofNullable(add.storage()), Stream.concat(device.stream(), log).toList());
+      }
+      case ChangeStandby.Input change -> of(change.storage(), change.device());
+      case SetVolume.Input set -> of(null, set.device());
+      // Any other restore needs no permission here: its input carries the operator's signature.
+      case Restore.Input restore when !restore.overwrite() && restore.grant() == null ->
+          of(null, restore.to());
+      case Replicate.Input replicate -> of(replicate.to(), replicate.seed());
+      case RecoverRaft.Input recover ->
+          new NamedPaths(
+              Optional.empty(),
+              recover.wanted().stream().map(one -> new Place(one.node(), one.path())).toList());
+      default -> of(null, null);
+    };
+  }
+
+  private static NamedPaths of(String server, String path) {
+    return new NamedPaths(
+        Optional.ofNullable(server),
+        Stream.ofNullable(path).map(text -> Place.parse("path", text)).toList());
+  }
+
+  /** The paths, formatted for a permission. Omits paths whose host cannot be determined. */
+  List<String> places(String volume, CatalogView group) {
+    Optional<String> user =
+        server.or(
+            () -> Optional.ofNullable(group.volumes().get(volume)).map(ProtectionRecord::storage));
+    Set<String> nodes =
+        group.servers(Role.STORAGE).stream().map(ServerRecord::node).collect(Collectors.toSet());
+    Optional<String> usual =
+        user.flatMap(group::server)
+            .map(ServerRecord::node)
+            .or(() -> nodes.stream().findFirst().filter(_ -> nodes.size() == 1));
+    return paths.stream()
+        .flatMap(path ->
+            path.node().or(() -> usual).stream()
+                .map(node -> PathPermission.place(node, path.path())))
+        .toList();
+  }
+}

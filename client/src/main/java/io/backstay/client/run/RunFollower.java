@@ -1,0 +1,158 @@
+package io.backstay.client.run;
+
+import io.backstay.client.connection.WaitingFor;
+import io.backstay.model.OperationReport;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
+import io.backstay.worker.Outcome;
+import io.backstay.worker.RunDescription;
+import io.backstay.worker.RunKey;
+import io.backstay.worker.Runs;
+import io.backstay.worker.Started;
+import io.backstay.workflow.RunStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+
+/**
+ * Follows a run until it finishes. Progress comes from the server that executes the operation (rule
+ * K4), so it can be shown even while Temporal or the worker is down.
+ */
+final class RunFollower {
+  private static final Duration AWAIT_AT_ONCE = Duration.ofSeconds(5);
+  private static final Duration TRY_AGAIN_AFTER = Duration.ofSeconds(1);
+  private static final WaitingFor A_WORKER = new WaitingFor("a worker", "no worker answers");
+
+  private final Runs runs;
+  private final Servers servers;
+  private final Time time;
+  private final Duration askEvery;
+  private final Consumer<RunProgress> progress;
+
+  /** The last known step of the run. Only the polling thread writes these fields. */
+  private volatile Optional<RunStatus> status = Optional.empty();
+
+  private volatile Optional<WaitingFor> trouble = Optional.empty();
+
+  /**
+   * @param progress called on another thread
+   */
+  RunFollower(
+      Runs runs, Servers servers, Time time, Duration askEvery, Consumer<RunProgress> progress) {
+    this.runs = runs;
+    this.servers = servers;
+    this.time = time;
+    this.askEvery = askEvery;
+    this.progress = progress;
+  }
+
+  /** Waits without a timeout, even while Temporal is down. */
+  Outcome follow(Started started) throws InterruptedException {
+    String id = started.run().workflowId();
+    // Use two threads: the worker knows the current step but may take many seconds to answer, while
+    // the server knows the progress.
+    Thread asking = repeat("status of " + id, () -> ask(started.run()));
+    Thread watching = repeat("progress of " + id, () -> snapshot(id).ifPresent(progress));
+    try {
+      while (true) {
+        Optional<Outcome> outcome = await(started);
+        if (outcome.isPresent()) return outcome.get();
+      }
+    } finally {
+      asking.interrupt();
+      watching.interrupt();
+      watching.join();
+    }
+  }
+
+  private Optional<Outcome> await(Started started) throws InterruptedException {
+    try {
+      return runs.await(started, AWAIT_AT_ONCE);
+    } catch (UnreachableException e) {
+      time.sleep(TRY_AGAIN_AFTER); // The other thread reports this error.
+      return Optional.empty();
+    }
+  }
+
+  private interface Look {
+    void once() throws InterruptedException;
+  }
+
+  private Thread repeat(String what, Look look) {
+    return time.fork(
+        what,
+        () -> {
+          try {
+            while (true) {
+              time.sleep(askEvery);
+              look.once();
+            }
+          } catch (InterruptedException | RejectedExecutionException e) {
+            // The run has finished, and the connection to Temporal may be closed.
+          }
+        });
+  }
+
+  private void ask(RunKey run) {
+    try {
+      Optional<RunStatus> told = status(run);
+      if (told.isPresent()) status = told;
+      trouble = isToldByServer(told) ? Optional.empty() : trouble(told, runs.waiting(run));
+    } catch (UnreachableException e) {
+      trouble = Optional.of(WaitingFor.answerOf("Temporal", e));
+    }
+  }
+
+  /** The status of the run's active child, if any (as in a recovery), else of the run itself. */
+  private Optional<RunStatus> status(RunKey run) throws UnreachableException {
+    Optional<RunStatus> told = runs.status(run);
+    Optional<String> child = told.map(RunStatus::child);
+    if (child.isEmpty()) return told;
+    Optional<RunStatus> status = status(new RunKey(child.get(), ""));
+    return status.isPresent() ? status : told;
+  }
+
+  private Optional<RunProgress> snapshot(String id) throws InterruptedException {
+    Optional<RunStatus> last = status;
+    if (last.isEmpty() || last.get().operation() == null) {
+      String step = last.map(RunStatus::step).orElse("starting");
+      return Optional.of(new RunProgress(id, step, 0, 0, trouble));
+    }
+    String step = last.get().step();
+    try {
+      OperationReport report = report(last.get());
+      Optional<WaitingFor> waiting = report.waiting().map(WaitingFor::of);
+      return Optional.of(
+          new RunProgress(id, step, report.bytesDone(), report.bytesTotal(), waiting));
+    } catch (IOException e) {
+      WaitingFor unreachable = WaitingFor.answerOf(last.get().server(), e);
+      return Optional.of(new RunProgress(id, step, 0, 0, Optional.of(unreachable)));
+    } catch (RefusedException e) {
+      return Optional.empty(); // The operation has not started on that server yet.
+    }
+  }
+
+  private OperationReport report(RunStatus status)
+      throws IOException, InterruptedException, RefusedException {
+    Command watch = new Command.Watch(status.operation(), status.volume());
+    return servers.ask(status.server(), watch, Reply.Operation.class).report();
+  }
+
+  private static boolean isToldByServer(Optional<RunStatus> told) {
+    return told.map(RunStatus::operation).isPresent();
+  }
+
+  /** Why an activity is waiting, for steps such as planning that have no operation (rule K4). */
+  static Optional<WaitingFor> trouble(
+      Optional<RunStatus> told, List<RunDescription.Waiting> activities) {
+    Optional<WaitingFor> waiting = activities.stream().findFirst().map(WaitingFor::of);
+    return waiting.isPresent() || told.isPresent() ? waiting : Optional.of(A_WORKER);
+  }
+}

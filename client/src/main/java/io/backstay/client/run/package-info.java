@@ -1,0 +1,2 @@
+/** Starts, follows, approves and cancels runs. */
+package io.backstay.client.run;

@@ -1,0 +1,46 @@
+package io.backstay.client.schedule;
+
+import io.backstay.model.Names;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.Lateness;
+import io.backstay.workflow.SharedRetentions;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A backup policy with the volumes that it covers.
+ *
+ * @param volumes names and patterns, as they were typed
+ * @param covers names of the volumes that match now
+ * @param keep empty if all points are kept
+ */
+public record ListedPolicy(
+    String policy,
+    String volumes,
+    List<String> covers,
+    String when,
+    Optional<String> keep,
+    List<String> copies) {
+
+  static ListedPolicy of(String name, List<ScheduleRecord> parts, List<String> names) {
+    ScheduleRecord first = parts.getFirst();
+    return new ListedPolicy(
+        name,
+        first.volumes(),
+        names.stream().filter(Names.matching(first.volumes()).asMatchPredicate()).toList(),
+        parts.stream()
+            .filter(one -> one.run().equals(RunKind.BACKUP_HASH.workflow))
+            .map(one -> one.paused() ? "paused" : Lateness.words(one.when()))
+            .findFirst()
+            .orElse("no backups"),
+        parts.stream()
+            .flatMap(one -> SharedRetentions.of(one).stream())
+            .map(value -> Keep.words(value.policy()))
+            .findFirst(),
+        parts.stream()
+            .filter(one -> one.run().equals(RunKind.REPLICATE.workflow))
+            .map(one -> String.valueOf(one.with().get("to")))
+            .sorted()
+            .toList());
+  }
+}

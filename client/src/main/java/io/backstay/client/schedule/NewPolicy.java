@@ -1,0 +1,84 @@
+package io.backstay.client.schedule;
+
+import io.backstay.client.connection.Connection;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Role;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.SharedRetention;
+import io.backstay.workflow.Grants;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A backup, replication and retention policy for many volumes, stored as a set of schedules that
+ * carry the policy's name.
+ *
+ * @param volumes names and patterns, separated by commas
+ * @param interval time between backups; must be at least one minute
+ * @param keep empty to keep all points
+ * @param copies archives that receive a copy of each point
+ * @param atOnce maximum number of volumes processed concurrently on each storage server; empty for
+ *     the default
+ */
+public record NewPolicy(
+    String name,
+    String volumes,
+    Duration interval,
+    Optional<RetentionPolicy> keep,
+    List<String> copies,
+    Optional<Integer> atOnce) {
+  public NewPolicy {
+    NewSchedule.requireInterval(interval);
+    copies = List.copyOf(copies);
+  }
+
+  List<ScheduleRecord> schedules(Connection connection) throws IOException, InterruptedException {
+    Instant now = connection.time().now();
+    List<ScheduleRecord> schedules = new ArrayList<>();
+    When often = new When.Every(interval);
+    schedules.add(schedule(name, RunKind.BACKUP_HASH.workflow, Map.of(), often, now));
+    for (String archive : copies)
+      schedules.add(
+          schedule(
+              name + "-copy-" + archive,
+              RunKind.REPLICATE.workflow,
+              Map.of("to", archive),
+              often,
+              now));
+    if (keep.isEmpty()) return schedules;
+    String grant =
+        Grants.encode(
+            connection.signer().sign(new SharedRetention(connection.group(), volumes, keep.get())));
+    When daily = new When.Every(Duration.ofDays(1));
+    schedules.add(
+        schedule(name + "-keep", RunKind.RETAIN.workflow, Map.of("grant", grant), daily, now));
+    // Every archive needs its own schedule, because any of them may receive copies later.
+    List<String> archives =
+        connection.servers().catalog().servers(Role.ARCHIVE).stream()
+            .map(ServerRecord::name)
+            .sorted()
+            .toList();
+    for (String archive : archives.size() > 1 ? archives : List.<String>of())
+      schedules.add(
+          schedule(
+              name + "-keep-" + archive,
+              RunKind.RETAIN.workflow,
+              Map.of("archive", archive, "grant", grant),
+              daily,
+              now));
+    return schedules;
+  }
+
+  private ScheduleRecord schedule(
+      String schedule, String run, Map<String, Object> with, When when, Instant now) {
+    return new ScheduleRecord(schedule, 0, volumes, run, with, when, false, now, Optional.of(name))
+        .withAtOnce(atOnce);
+  }
+}

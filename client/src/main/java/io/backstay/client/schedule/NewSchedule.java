@@ -1,0 +1,38 @@
+package io.backstay.client.schedule;
+
+import io.backstay.model.ScheduleRecord.When;
+import io.backstay.workflow.ForEachVolume;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A schedule that starts a run for each matching volume.
+ *
+ * @param volumes names and patterns, separated by commas
+ * @param when the run times; an interval must be at least one minute
+ * @param with input fields for each run, such as {@code to} or {@code rateLimit}
+ * @param atOnce maximum number of volumes processed concurrently on each storage server; empty for
+ *     the default
+ */
+public record NewSchedule(
+    String name,
+    RunKind kind,
+    String volumes,
+    When when,
+    Map<String, Object> with,
+    Optional<Integer> atOnce) {
+  public NewSchedule {
+    if (when instanceof When.Every every) requireInterval(every.interval());
+    with = new ForEachVolume.Input(volumes, kind.workflow, with).with();
+  }
+
+  /**
+   * @throws IllegalArgumentException if the interval is shorter than one minute
+   */
+  public static void requireInterval(Duration interval) {
+    if (interval.compareTo(Duration.ofMinutes(1)) < 0)
+      throw new IllegalArgumentException(
+          "the interval must be at least 1m; got %ds".formatted(interval.toSeconds()));
+  }
+}

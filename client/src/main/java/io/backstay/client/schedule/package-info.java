@@ -1,0 +1,2 @@
+/** Schedules, policies and retention. */
+package io.backstay.client.schedule;

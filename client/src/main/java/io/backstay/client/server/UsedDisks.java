@@ -1,0 +1,80 @@
+package io.backstay.client.server;
+
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.Command;
+import io.backstay.wire.ExportFacts;
+import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Volumes and exports that clients use over NBD. Stopping one disconnects a running program from
+ * its disk, so the user must confirm.
+ *
+ * @param lines one for each disk, and one for each unreachable server
+ */
+public record UsedDisks(List<String> lines) {
+
+  /** Asks these servers which disks are in use by clients. */
+  public static UsedDisks at(Servers servers, Collection<ServerRecord> where)
+      throws InterruptedException {
+    List<String> lines = new ArrayList<>();
+    for (ServerRecord server : where) {
+      try {
+        if (server.role() == Role.STORAGE) lines.addAll(volumes(servers, server.name()));
+        if (server.role() == Role.ARCHIVE) lines.addAll(exports(servers, server.name()));
+      } catch (IOException | RefusedException e) {
+        if (!NobodyListensException.isCauseOf(e))
+          lines.add(
+              "%s did not report which clients are using its disks: %s"
+                  .formatted(server.name(), reason(e)));
+      }
+    }
+    return new UsedDisks(lines);
+  }
+
+  private static String reason(Exception e) {
+    return String.valueOf(e.getMessage());
+  }
+
+  /** Describes a single volume or export. */
+  public static UsedDisks of(String disk, List<String> clients) {
+    return new UsedDisks(clients.isEmpty() ? List.of() : List.of(line(disk, clients)));
+  }
+
+  private static String line(String disk, List<String> clients) {
+    return "%s is in use by %s".formatted(disk, String.join(", ", clients));
+  }
+
+  private static List<String> volumes(Servers servers, String storage)
+      throws IOException, InterruptedException, RefusedException {
+    List<Reply.VolumeFacts> volumes =
+        servers.ask(storage, new Command.ListVolumes(), Reply.Volumes.class).volumes();
+    return volumes.stream()
+        .flatMap(volume ->
+            volume.log().stream()
+                .flatMap(log -> of(volume.volume(), log.clients()).lines().stream()))
+        .toList();
+  }
+
+  private static List<String> exports(Servers servers, String archive)
+      throws IOException, InterruptedException, RefusedException {
+    List<ExportFacts> exports =
+        servers
+            .ask(archive, new Command.ListExports(Optional.empty()), Reply.Exports.class)
+            .exports();
+    return exports.stream()
+        .flatMap(export ->
+            of("the export %s of %s".formatted(export.name(), export.volume()), export.clients())
+                .lines()
+                .stream())
+        .toList();
+  }
+}

@@ -1,0 +1,2 @@
+/** Servers and hosts in the catalog. */
+package io.backstay.client.server;

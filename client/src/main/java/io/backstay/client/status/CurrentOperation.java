@@ -1,0 +1,49 @@
+package io.backstay.client.status;
+
+import io.backstay.client.connection.WaitingFor;
+import io.backstay.model.OperationReport;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * An operation that a server is currently executing for a volume. If the server sent no details,
+ * only the first three fields are set.
+ *
+ * @param kind such as full-backup, as in {@code run list}
+ * @param since when it started
+ * @param bytesTotal 0 if not known yet
+ * @param waiting the reason, if it is stalled
+ */
+public record CurrentOperation(
+    String volume,
+    String kind,
+    String server,
+    Optional<Instant> since,
+    Optional<String> step,
+    Optional<Long> bytesDone,
+    Optional<Long> bytesTotal,
+    Optional<WaitingFor> waiting) {
+  static CurrentOperation of(OperationReport report) {
+    return new CurrentOperation(
+        report.volume(),
+        report.kind().word(),
+        report.server(),
+        Optional.of(report.started()),
+        Optional.of(report.step()).filter(step -> !step.isBlank()),
+        Optional.of(report.bytesDone()),
+        Optional.of(report.bytesTotal()),
+        report.waiting().map(WaitingFor::of));
+  }
+
+  static CurrentOperation withoutDetails(String volume, String kind, String server) {
+    return new CurrentOperation(
+        volume,
+        kind,
+        server,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
+  }
+}

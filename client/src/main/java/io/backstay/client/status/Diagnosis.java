@@ -1,0 +1,73 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.recovery.Way;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * All problems of a group or a volume, and the facts that could not be determined.
+ *
+ * @param problems sorted in repair order
+ */
+public record Diagnosis(Instant time, List<Problem> problems, List<String> unknown) {
+  public Diagnosis {
+    problems = List.copyOf(problems);
+    unknown = List.copyOf(unknown);
+  }
+
+  /** The diagnosis of a group that has no running processes. */
+  public static Diagnosis stopped(Instant now, String group) {
+    return only(
+        now,
+        new Problem(
+            Problem.Kind.GROUP_STOPPED,
+            Problem.Subject.server(group),
+            "none of the group's servers is running on this host",
+            Remedy.harmless(Way.RESTART, new Step.Up(List.of()))));
+  }
+
+  /** A diagnosis with a single problem, which must be fixed before any server can be queried. */
+  public static Diagnosis only(Instant now, Problem problem) {
+    return new Diagnosis(
+        now, List.of(problem), List.of("anything else, because the group is not running"));
+  }
+
+  static List<String> unknown(StatusReport report, String catalog) {
+    List<String> unknown = new ArrayList<>();
+    if (report.catalogConfirmed().isEmpty())
+      unknown.add(
+          "which volumes exist: the catalog does not answer, and this host has no copy of the"
+              + " catalog");
+    else if (report.notUp().containsKey(catalog))
+      unknown.add(
+          "whether volumes were added or changed since "
+              + report.catalogConfirmed().get().truncatedTo(ChronoUnit.SECONDS));
+    for (StatusReport.Server server : report.servers())
+      if (server.state() != StatusReport.State.UP)
+        switch (server.role()) {
+          case STORAGE -> unknown.add("whether clients of %s can write".formatted(server.name()));
+          case PROXY ->
+              unknown.add("which changes are still stored on %s".formatted(server.name()));
+          case ARCHIVE -> unknown.add("which points %s has".formatted(server.name()));
+          case CATALOG, WORKER, OPERATOR, CLIENT -> {}
+        }
+    return unknown;
+  }
+
+  /**
+   * Converts this diagnosis to a report.
+   *
+   * @param directory the group's directory, if suggested commands need --dir
+   */
+  public DoctorReport report(Optional<Path> directory) {
+    return new DoctorReport(
+        time, problems.stream().map(one -> Finding.of(one, directory)).toList(), unknown);
+  }
+}

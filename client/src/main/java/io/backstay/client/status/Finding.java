@@ -1,0 +1,80 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A problem formatted for output (docs/schemas/doctor.json).
+ *
+ * @param id identifier that is stable for as long as the failure lasts
+ * @param kind what is affected and how, such as {@code archive-away}
+ * @param volume empty if the problem affects a whole server
+ * @param since when the server last responded
+ * @param way the kind of remedy, see {@link io.backstay.recovery.Way}
+ * @param needsApproval whether an operator must accept data loss
+ * @param first what the operator must do or consider first
+ * @param next the command to run; empty if no command helps
+ * @param loses data that this command would discard
+ * @param ruledOut better remedies that are not possible now
+ * @param otherwise remedies for the volumes if the server never comes back
+ */
+public record Finding(
+    String id,
+    String kind,
+    Optional<String> volume,
+    Optional<String> server,
+    Optional<Instant> since,
+    List<String> evidence,
+    String way,
+    boolean needsApproval,
+    Optional<String> first,
+    Optional<String> next,
+    Optional<String> loses,
+    List<RuledOut> ruledOut,
+    List<Otherwise> otherwise) {
+  public Finding {
+    evidence = List.copyOf(evidence);
+    ruledOut = List.copyOf(ruledOut);
+    otherwise = List.copyOf(otherwise);
+  }
+
+  /** A better remedy, and why it does not work now. */
+  public record RuledOut(String way, String why) {}
+
+  /** The remedy for one volume if a server never returns. */
+  public record Otherwise(
+      String volume, String way, Optional<String> next, Optional<String> loses) {}
+
+  static Finding of(Problem problem, Optional<Path> directory) {
+    Remedy remedy = problem.remedy();
+    return new Finding(
+        problem.id(),
+        problem.kind().word(),
+        problem.on().volume(),
+        problem.on().server(),
+        problem.since(),
+        problem.evidence(),
+        remedy.way().word(),
+        remedy.needsApproval(),
+        remedy.task().or(() -> text(remedy.advice())),
+        text(remedy.command(directory)),
+        text(remedy.loses()),
+        problem.better().stream().map(one -> new RuledOut(one.way().word(), one.why())).toList(),
+        problem.otherwise().stream()
+            .map(one ->
+                new Otherwise(
+                    one.volume(),
+                    one.remedy().way().word(),
+                    text(one.remedy().command(directory)).or(one.remedy()::task),
+                    text(one.remedy().loses())))
+            .toList());
+  }
+
+  private static Optional<String> text(String words) {
+    return Optional.of(words).filter(text -> !text.isEmpty());
+  }
+}

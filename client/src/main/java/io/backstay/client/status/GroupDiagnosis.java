@@ -1,0 +1,109 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Site;
+import io.backstay.diagnosis.UnknownVolume;
+import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Signed;
+import io.backstay.recovery.Condition;
+import io.backstay.recovery.Evidence;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Derives the group's problems from the responses to a {@link Survey}. All commands and
+ * notifications use this class (rule P8).
+ *
+ * @param servers the status report; only its servers are used
+ * @param question asks a storage for details
+ */
+record GroupDiagnosis(
+    Host host,
+    HostFacts here,
+    StatusReport servers,
+    VolumeAnswers heard,
+    Evidence.Question question,
+    Together together) {
+
+  /** Makes calls in parallel, and waits at most a few seconds. */
+  interface Together {
+    void ask(List<Runnable> questions) throws InterruptedException;
+  }
+
+  /**
+   * @param ofServers server problems, in repair order
+   * @param ofVolumes problems by volume name, including unreachable servers
+   */
+  record Result(List<Problem> ofServers, Map<String, List<Problem>> ofVolumes) {}
+
+  Result of(List<ProtectionRecord> records) throws InterruptedException {
+
+    ServerProblems byServer = new ServerProblems(servers, host, here);
+    Site site = new Site(here.restores(), byServer::starting);
+    String catalog = host.catalog().name();
+    Condition itsRecord =
+        here.missing().containsKey(catalog)
+            ? Condition.LOST
+            : byServer.silent().contains(catalog) ? Condition.AWAY : Condition.FINE;
+    List<Evidence> evidence =
+        records.stream()
+            .map(record ->
+                new Evidence(
+                    catalog, itsRecord, record, heard.volumes(), heard.last(), heard.now()))
+            .toList();
+    PathAnswers paths = new PathAnswers();
+    together.ask(paths.questions(evidence, question));
+    List<VolumeDiagnosis> volumes =
+        evidence.stream().map(one -> new VolumeDiagnosis(one.complete(paths), site)).toList();
+    Map<String, List<Problem>> problems = new TreeMap<>();
+    for (VolumeDiagnosis volume : volumes)
+      problems.put(volume.record().volume(), volume.problems(heard.lateness(), heard.placement()));
+    List<Problem> ofServers = new ArrayList<>(byServer.all(volumes));
+    // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
+    if (itsRecord == Condition.FINE && !byServer.isCatalogOld())
+      unknown(problems.keySet()).forEach(one -> ofServers.add(one.problem()));
+    return host.isFirst()
+        ? new Result(ofServers, problems)
+        : new Result(typed(ofServers), typed(problems));
+  }
+
+  private Map<String, List<Problem>> typed(Map<String, List<Problem>> problems) {
+    Map<String, List<Problem>> all = new TreeMap<>();
+    problems.forEach((volume, value) -> all.put(volume, typed(value)));
+    return all;
+  }
+
+  private List<Problem> typed(List<Problem> problems) {
+    return problems.stream().map(one -> one.givenAt(host.catalog().host())).toList();
+  }
+
+  private List<UnknownVolume> unknown(Set<String> known) {
+    List<UnknownVolume> unknown = UnknownVolume.of(known, heard.volumes());
+    if (unknown.isEmpty()) return unknown;
+    // The volume may have been added after the catalog was read.
+    Set<String> now = new TreeSet<>(known);
+    Optional<Reply.CatalogRecords> records =
+        question.ask(host.catalog().name(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    if (records.isEmpty()) return List.of();
+    for (Signed signed : records.get().protections()) now.add(volume(signed));
+    return UnknownVolume.of(now, heard.volumes());
+  }
+
+  private static String volume(Signed signed) {
+    try {
+      return Cbor.volume(signed).volume();
+    } catch (MalformedFrameException e) {
+      throw new IllegalStateException("the catalog returned a record that cannot be read", e);
+    }
+  }
+}

@@ -1,0 +1,76 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.wire.Crashes;
+import io.backstay.wire.Peer;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Facts that can only be learned by inspecting this host. Without these facts, an unreachable
+ * server counts as unknown, never as lost.
+ *
+ * @param processes this host's processes by name: the servers, {@link #TEMPORAL}, {@link
+ *     #SUPERVISOR} and {@link #UPKEEP}
+ * @param load runnable processes per processor
+ * @param missing servers whose files are not in their directories, by name
+ * @param lost servers whose files are gone, not just on an unmounted disk
+ * @param lastSeen when each server of the group last responded to this host
+ * @param damagedFiles present if keys or configuration files are missing
+ * @param misusedInvitations hosts whose invitation was also used with a different key
+ * @param restores directory in which a restore needs no signature
+ */
+public record HostFacts(
+    Map<String, LocalProcess> processes,
+    double load,
+    Map<String, Missing> missing,
+    List<String> lost,
+    List<Crashes> crashes,
+    List<SimulatedFailure> simulated,
+    Map<String, Instant> lastSeen,
+    Optional<Problem> damagedFiles,
+    List<String> misusedInvitations,
+    String restores) {
+  public static final String TEMPORAL = Peer.TEMPORAL;
+  public static final String SUPERVISOR = "supervisor";
+  public static final String UPKEEP = "upkeep";
+
+  /**
+   * @param pid empty if the process is not running
+   * @param suspended whether a signal has stopped it
+   * @param lastOutput what it printed before it exited
+   * @param log path of its log
+   * @param certificateDaysLeft empty on the first host, which renews certificates itself
+   */
+  public record LocalProcess(
+      Optional<Long> pid,
+      boolean suspended,
+      Optional<Instant> started,
+      Optional<String> lastOutput,
+      String log,
+      Optional<Long> certificateDaysLeft) {
+    private static final LocalProcess ELSEWHERE =
+        new LocalProcess(
+            Optional.empty(), false, Optional.empty(), Optional.empty(), "", Optional.empty());
+  }
+
+  /**
+   * @param why the reason that the server must not be started
+   * @param isElsewhere whether its files are probably intact on a disk that is not mounted
+   * @param isOld true for a catalog whose files are older than the copies on other servers
+   */
+  public record Missing(Refusal why, boolean isElsewhere, boolean isOld) {
+    /** Whether this server is a duplicate of one that is running on another host (rule N6). */
+    boolean isCopy() {
+      return why.code() == RefusalCode.ALREADY_RUNNING;
+    }
+  }
+
+  LocalProcess process(String name) {
+    return processes.getOrDefault(name, LocalProcess.ELSEWHERE);
+  }
+}

@@ -1,0 +1,558 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.diagnosis.Problem.Subject;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.model.Refusal;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.policy.Plan;
+import io.backstay.recovery.Way;
+import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Finds problems of servers, Temporal, the supervisor and disks. */
+final class ServerProblems {
+  private static final List<Kind> MAIN_FIRST =
+      List.of(
+          Kind.CATALOG_AWAY,
+          Kind.STORAGE_AWAY,
+          Kind.ARCHIVE_AWAY,
+          Kind.PROXY_AWAY,
+          Kind.TEMPORAL_AWAY,
+          Kind.WORKER_AWAY);
+
+  private static final Step UP = new Step.Up(List.of());
+
+  private static final String ONLY_THERE =
+      "any volumes and points that exist only on the host that you delete; Backstay has not"
+          + " checked which ones these are";
+
+  private record Silent(
+      String name,
+      Kind away,
+      Kind lost,
+      Optional<Long> pid,
+      Optional<Instant> since,
+      String trouble) {}
+
+  private final StatusReport report;
+  private final Host local;
+  private final HostFacts here;
+
+  /** The load per processor above which even a healthy server may not respond in time. */
+  private static final int LOAD_MAX = 8;
+
+  private final List<Silent> silent = new ArrayList<>();
+
+  /**
+   * @param report the status report; only its servers are used
+   */
+  ServerProblems(StatusReport report, Host local, HostFacts here) {
+    this.report = report;
+    this.local = local;
+    this.here = here;
+    StatusReport.Temporal temporal = report.temporal();
+    if (temporal.state() != StatusReport.State.UP)
+      silent.add(
+          new Silent(
+              HostFacts.TEMPORAL,
+              Kind.TEMPORAL_AWAY,
+              Kind.TEMPORAL_AWAY,
+              temporal.pid(),
+              temporal.since(),
+              temporal.trouble().orElse("it does not answer")));
+    for (StatusReport.Server server : report.servers())
+      if (server.state() != StatusReport.State.UP)
+        silent.add(
+            new Silent(
+                server.name(),
+                away(server.role()),
+                lost(server.role()),
+                server.pid(),
+                server.since(),
+                server.trouble().orElse("it does not answer")));
+  }
+
+  private static Kind away(Role role) {
+    return switch (role) {
+      case CATALOG -> Kind.CATALOG_AWAY;
+      case STORAGE -> Kind.STORAGE_AWAY;
+      case PROXY -> Kind.PROXY_AWAY;
+      case ARCHIVE -> Kind.ARCHIVE_AWAY;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
+    };
+  }
+
+  private static Kind lost(Role role) {
+    return switch (role) {
+      case CATALOG -> Kind.CATALOG_LOST;
+      case STORAGE -> Kind.STORAGE_LOST;
+      case PROXY -> Kind.PROXY_LOST;
+      case ARCHIVE -> Kind.ARCHIVE_LOST;
+      case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
+    };
+  }
+
+  Set<String> silent() {
+    return silent.stream().map(Silent::name).collect(Collectors.toSet());
+  }
+
+  List<Step> starting(String server) {
+    boolean isOther = others().stream().anyMatch(one -> one.name().equals(server));
+    if (isOther && !isCatalogOld()) return List.of(new Step.Rejoin(server));
+    return silent.stream()
+        .filter(one -> one.name().equals(server))
+        .findFirst()
+        .map(this::starting)
+        .orElse(List.of(UP));
+  }
+
+  private List<Step> starting(Silent one) {
+    if (isStoppedByTest(one.name())) return List.of(new Step.EndTest());
+    if (isForeign(one))
+      return List.of(
+          new Step.ByHand(
+              "start the Temporal server at %s and its database; work in progress will then resume. To see what is missing: backstay temporal check"
+                  .formatted(report.temporal().address())));
+    if (host(one.name()).isPresent()) return List.of(startingAt(host(one.name()).get()));
+    if (here.lost().contains(one.name())) return List.of(new Step.Up(List.of(one.name())));
+    if (one.pid().isEmpty()) return List.of(UP);
+    long pid = one.pid().get();
+    if (here.process(one.name()).suspended()) return List.of(new Step.Signal("CONT", pid));
+    // The process may just be slow: 'up' waits for it.
+    return isNew(one.name()) || isOverloaded()
+        ? List.of(UP)
+        : List.of(new Step.Signal("KILL", pid), UP);
+  }
+
+  private boolean isForeign(Silent one) {
+    return one.name().equals(HostFacts.TEMPORAL)
+        && local.isFirst()
+        && !report.temporal().embedded();
+  }
+
+  /** The server's host; empty if it is this host. */
+  private Optional<String> host(String server) {
+    if (server.equals(HostFacts.TEMPORAL) && !local.isFirst())
+      return Optional.of(local.catalog().host());
+    return report.servers().stream()
+        .filter(one -> one.name().equals(server) && !local.has(server))
+        .map(one -> ServerRecord.hostOf(one.address()))
+        .findFirst();
+  }
+
+  /** Backstay never executes commands on other hosts, so the operator must perform this step. */
+  private Step startingAt(String host) {
+    String start = "start host %1$s, then run: ssh %1$s backstay up".formatted(host);
+    boolean isFirst = !local.isFirst() && host.equals(local.catalog().host());
+    return new Step.ByHand(
+        isFirst
+            ? start
+                + ". If that host is permanently lost, this host can take over: backstay kit"
+                + " restore && backstay recover run"
+            : start
+                + ". If that host is permanently lost, invite a new host to replace it:"
+                + " backstay host invite "
+                + host);
+  }
+
+  private boolean isOverloaded() {
+    return here.load() > LOAD_MAX;
+  }
+
+  private boolean isStoppedByTest(String server) {
+    return report.simulated().stream()
+        .anyMatch(
+            one -> one.kind() == SimulatedFailure.Kind.SERVER && one.servers().contains(server));
+  }
+
+  private boolean isNew(String server) {
+    return here.process(server)
+        .started()
+        .filter(started -> started.plusSeconds(60).isAfter(report.time()))
+        .isPresent();
+  }
+
+  List<Problem> all(List<VolumeDiagnosis> volumes) {
+    List<Problem> all = new ArrayList<>(simulated());
+    here.damagedFiles().ifPresent(all::add);
+    all.addAll(unreachable(volumes));
+    if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
+      all.add(
+          new Problem(
+              Kind.SUPERVISOR_AWAY,
+              Subject.server(HostFacts.SUPERVISOR),
+              "no supervisor is running, so servers that crash will not be restarted",
+              Remedy.harmless(Way.RESTART, UP)));
+    all.addAll(copies());
+    all.addAll(histories());
+    all.addAll(disks());
+    all.addAll(certificates());
+    all.addAll(invitations());
+    return all;
+  }
+
+  /** A remote host on which nothing responds gets a single finding, named after its main server. */
+  private List<Problem> unreachable(List<VolumeDiagnosis> volumes) {
+    Map<String, List<Silent>> byCause = new LinkedHashMap<>();
+    for (Silent one : silent)
+      byCause
+          .computeIfAbsent(
+              host(one.name()).filter(this::isSilent).map("host "::concat).orElse(one.name()),
+              _ -> new ArrayList<>())
+          .add(one);
+    List<Problem> problems = new ArrayList<>();
+    byCause.forEach((cause, all) -> {
+      List<Problem> each =
+          all.stream()
+              .sorted(Comparator.comparing(one -> MAIN_FIRST.indexOf(one.away())))
+              .map(one -> problem(one, volumes))
+              .toList();
+      problems.add(each.size() == 1 ? each.getFirst() : together(cause, each));
+    });
+    return problems;
+  }
+
+  private boolean isSilent(String host) {
+    return report.servers().stream()
+        .filter(server -> ServerRecord.hostOf(server.address()).equals(host))
+        .noneMatch(server -> server.state() == StatusReport.State.UP);
+  }
+
+  private static Problem together(String host, List<Problem> each) {
+    Problem main = each.getFirst();
+    List<Problem.IfGone> otherwise =
+        each.stream().flatMap(one -> one.otherwise().stream()).distinct().toList();
+    String names = each.stream().map(Problem::about).collect(Collectors.joining(", "));
+    return new Problem(
+        main.kind(),
+        main.on(),
+        main.since(),
+        List.of(
+            "none of the servers on %s is responding (%s): %s"
+                .formatted(host, names, main.evidence().getFirst())),
+        main.remedy(),
+        List.of(),
+        main.kind() == Kind.CATALOG_AWAY ? afterTakeover(otherwise) : otherwise);
+  }
+
+  /** Without the first host, no per-volume command works. The takeover recovers all volumes. */
+  private static List<Problem.IfGone> afterTakeover(List<Problem.IfGone> perServer) {
+    Map<String, Set<String>> losses = new TreeMap<>();
+    for (Problem.IfGone one : perServer) {
+      Set<String> lost = losses.computeIfAbsent(one.volume(), _ -> new LinkedHashSet<>());
+      if (!one.remedy().loses().isEmpty()) lost.add(one.remedy().loses());
+    }
+    Remedy takeover = Remedy.byHand("take over, as described above");
+    return losses.entrySet().stream()
+        .map(one ->
+            new Problem.IfGone(one.getKey(), takeover.losing(String.join("; ", one.getValue()))))
+        .toList();
+  }
+
+  private List<Problem> histories() {
+    return isCatalogOld()
+        ? List.of(oldCatalog(others()))
+        : others().stream().map(this::otherHistory).toList();
+  }
+
+  private List<StatusReport.Server> others() {
+    return report.servers().stream().filter(server -> server.otherCatalog().isPresent()).toList();
+  }
+
+  /**
+   * A lone server that has diverged from the catalog may just have taken part in a rehearsal. The
+   * catalog itself is stale if most servers have diverged from it, or if any server has a later
+   * state of the catalog's history (rule J5).
+   */
+  boolean isCatalogOld() {
+    List<StatusReport.Server> others = others();
+    long answering =
+        report.servers().stream()
+            .filter(server -> server.role() != Role.CATALOG)
+            .filter(server -> server.state() == StatusReport.State.UP)
+            .count();
+    return others.size() * 2L > answering
+        || others.stream().anyMatch(server -> isLater(server.otherCatalog().get()));
+  }
+
+  private static boolean isLater(CatalogFacts facts) {
+    String history = facts.known().history().id();
+    return facts.other().filter(other -> other.history().id().equals(history)).isPresent();
+  }
+
+  private Problem oldCatalog(List<StatusReport.Server> others) {
+    String catalog = local.catalog().name();
+    List<Step> steps = new ArrayList<>();
+    report.servers().stream()
+        .filter(server -> server.name().equals(catalog))
+        .flatMap(server -> server.pid().stream())
+        .forEach(pid -> steps.add(new Step.Signal("KILL", pid)));
+    steps.add(new Step.Up(List.of(catalog)));
+    return new Problem(
+        Kind.CATALOG_OLD,
+        Subject.server(catalog),
+        "the data on %s is older than the copies on %s, or has diverged from them: %s"
+            .formatted(
+                catalog,
+                others.stream().map(StatusReport.Server::name).collect(Collectors.joining(", ")),
+                words(others.getFirst())),
+        new Remedy(Way.REPLACE, steps, "", ""));
+  }
+
+  private Problem otherHistory(StatusReport.Server server) {
+    // A volume's data cannot be quarantined while clients are using it.
+    boolean keepsAside = server.role() == Role.ARCHIVE || server.role() == Role.WORKER;
+    return new Problem(
+        Kind.OTHER_HISTORY,
+        Subject.server(server.name()),
+        "the data on %s has diverged from the rest of the group, for example during a recovery rehearsal: %s"
+            .formatted(server.name(), words(server)),
+        keepsAside
+            ? Remedy.harmless(Way.RESTART, new Step.Rejoin(server.name()))
+            : Remedy.byHand(
+                    "mount the original disk of %1$s. If that disk is lost, move %2$s elsewhere and run 'backstay up --replace %1$s'"
+                        .formatted(server.name(), local.directory() + "/servers/" + server.name()))
+                .losing(
+                    "if you replace the server: any data that clients wrote to it after it"
+                        + " diverged from the group"));
+  }
+
+  private static String words(StatusReport.Server server) {
+    CatalogFacts facts = server.otherCatalog().orElseThrow();
+    return "%s last saw %s, but the catalog has %s"
+        .formatted(server.name(), facts.known(), facts.other().orElseThrow());
+  }
+
+  /** Outdated duplicates of a server that were found on another host and stopped (rule N6). */
+  private List<Problem> copies() {
+    return report.servers().stream()
+        .flatMap(server -> server.copies().stream())
+        .collect(
+            Collectors.toMap(
+                Reply.OlderCopy::server, copy -> copy, (one, _) -> one, LinkedHashMap::new))
+        .values()
+        .stream()
+        .map(copy ->
+            new Problem(
+                Kind.SERVER_COPIED,
+                Subject.server(copy.server()),
+                Optional.of(copy.stopped()),
+                List.of(
+                    "another host, at %s, has an outdated duplicate of %s. The duplicate was stopped"
+                        .formatted(ServerRecord.hostOf(copy.address()), copy.server())),
+                Remedy.byHand(
+                        "run 'backstay doctor' on that host. Before you delete the host, copy"
+                            + " any data that exists only there. This finding clears after a day")
+                    .losing(ONLY_THERE),
+                List.of(),
+                List.of()))
+        .toList();
+  }
+
+  /** Simulated failures, which expire automatically (rule P18). */
+  private List<Problem> simulated() {
+    return report.simulated().stream()
+        .map(one ->
+            new Problem(
+                Kind.SIMULATED_FAILURE,
+                Subject.server(one.servers().getFirst()),
+                Optional.of(one.since()),
+                List.of(
+                    "%s until %s: simulated by 'backstay test'"
+                        .formatted(one.what(), one.until().truncatedTo(ChronoUnit.SECONDS))),
+                Remedy.harmless(Way.WAIT, new Step.EndTest()),
+                List.of(),
+                List.of()))
+        .toList();
+  }
+
+  private Problem problem(Silent one, List<VolumeDiagnosis> volumes) {
+    List<Problem.IfGone> otherwise =
+        volumes.stream().flatMap(volume -> volume.ifGone(silent(), one.name()).stream()).toList();
+    Optional<HostFacts.Missing> missing = Optional.ofNullable(here.missing().get(one.name()));
+    if (missing.isPresent()) {
+      Refusal why = missing.get().why();
+      String found = "%s: %s".formatted(why.message(), why.found());
+      if (missing.get().isCopy())
+        return problem(
+            one,
+            Kind.SERVER_COPIED,
+            found,
+            Remedy.byHand(why.next()).losing(ONLY_THERE),
+            List.of());
+      return missing.get().isElsewhere()
+          ? problem(one, one.away(), found, unmounted(one.name()), List.of())
+          : problem(
+              one,
+              missing.get().isOld() ? Kind.CATALOG_OLD : one.lost(),
+              found,
+              replaced(one, otherwise),
+              List.of());
+    }
+    List<String> evidence = new ArrayList<>(List.of(one.trouble()));
+    one.pid()
+        .filter(_ -> here.process(one.name()).suspended())
+        .ifPresent(pid -> evidence.add("process %d has been suspended by a signal".formatted(pid)));
+    if (one.pid().isPresent() && isOverloaded())
+      evidence.add(
+          "the host is overloaded: %.0f processes per processor. Wait, or stop other programs"
+              .formatted(here.load()));
+    return problem(
+        one,
+        one.away(),
+        String.join("; ", evidence),
+        new Remedy(
+            isForeign(one) || host(one.name()).isPresent() ? Way.BY_HAND : Way.RESTART,
+            starting(one),
+            "",
+            ""),
+        otherwise);
+  }
+
+  private static Problem problem(
+      Silent one, Kind kind, String found, Remedy remedy, List<Problem.IfGone> otherwise) {
+    return new Problem(
+        kind,
+        Subject.server(one.name()),
+        one.since(),
+        List.of(found),
+        remedy,
+        List.of(),
+        otherwise);
+  }
+
+  private static Remedy unmounted(String server) {
+    return Remedy.byHand(
+        "mount the disk of %1$s; if the disk is lost, run 'backstay up --replace %1$s' instead"
+            .formatted(server),
+        UP);
+  }
+
+  /** One command covers all lost servers, because none can start until the loss is confirmed. */
+  private Remedy replaced(Silent one, List<Problem.IfGone> otherwise) {
+    String loses =
+        one.away() == Kind.CATALOG_AWAY
+            ? "any changes made in the last few seconds before the failure"
+            : otherwise.stream()
+                .filter(gone -> !gone.remedy().loses().isEmpty())
+                .map(gone -> "%s: %s".formatted(gone.volume(), gone.remedy().loses()))
+                .collect(Collectors.joining("; "));
+    // A hung process still has the deleted files open.
+    List<Step> steps = new ArrayList<>();
+    one.pid().ifPresent(pid -> steps.add(new Step.Signal("KILL", pid)));
+    steps.add(new Step.Up(here.lost()));
+    return new Remedy(Way.REPLACE, steps, loses, "");
+  }
+
+  /** One problem for each disk, even if several servers use it. */
+  private List<Problem> disks() {
+    Map<String, List<StatusReport.Server>> byDisk = new LinkedHashMap<>();
+    for (StatusReport.Server server : report.servers()) {
+      if (server.disk().flatMap(ServerDisk::trouble).isEmpty()) continue;
+      // The report does not identify disks, so assume that the same host and size mean the same
+      // disk.
+      String disk = server.node() + " " + server.disk().get().totalBytes();
+      byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(server);
+    }
+    return byDisk.values().stream().map(this::disk).toList();
+  }
+
+  private Problem disk(List<StatusReport.Server> users) {
+    StatusReport.Server most =
+        users.stream()
+            .filter(user -> user.role() == Role.ARCHIVE)
+            .findFirst()
+            .orElse(users.getFirst());
+    ServerDisk disk = most.disk().orElseThrow();
+    return new Problem(
+        disk.isFull() ? Kind.DISK_FULL : Kind.DISK_FILLING,
+        Subject.server(most.name()),
+        "%s: %s"
+            .formatted(
+                users.stream().map(StatusReport.Server::name).collect(Collectors.joining(", ")),
+                disk.trouble().orElseThrow() + recoverable(most.name())),
+        Remedy.byHand(
+            "free up space on the disk that contains %s/servers/%s"
+                .formatted(report.directory(), most.name())));
+  }
+
+  /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */
+  private String recoverable(String archive) {
+    long bytes =
+        report.deleted().stream()
+            .filter(one -> one.archive().equals(archive))
+            .mapToLong(one -> one.storedBytes().orElse(0L))
+            .sum();
+    return bytes == 0
+        ? ""
+        : ". Deleted data takes up %s and is purged first when space runs out; to list that data: backstay undelete"
+            .formatted(Plan.bytes(bytes));
+  }
+
+  /** Reports certificates that are about to expire, which indicates that renewal has failed. */
+  private List<Problem> certificates() {
+    return report.servers().stream()
+        .filter(server ->
+            server
+                .certificateDaysLeft()
+                .filter(days -> days < StatusReport.CERTIFICATE_DAYS_MIN)
+                .isPresent())
+        .map(server ->
+            new Problem(
+                Kind.CERTIFICATE_EXPIRED,
+                Subject.server(server.name()),
+                ending(server.name(), server.certificateDaysLeft().get()),
+                renewed(server)))
+        .toList();
+  }
+
+  private static String ending(String server, long days) {
+    return days < 0
+        ? "the certificate for %s has expired".formatted(server)
+        : "the certificate for %s expires in %d days and has not been renewed"
+            .formatted(server, days);
+  }
+
+  /**
+   * The first host renews a certificate only if the server presents the old certificate (rule N5).
+   */
+  private Remedy renewed(StatusReport.Server server) {
+    if (local.isFirst() && local.has(server.name())) return Remedy.harmless(Way.RESTART, UP);
+    if (server.certificateDaysLeft().get() < 0)
+      return Remedy.byHand(Host.inviteAgain(local.catalog(), server.node()));
+    return Remedy.byHand(
+        local.isFirst()
+            ? "look for the cause in " + here.process(HostFacts.UPKEEP).log()
+            : "to find the cause: ssh %s backstay doctor".formatted(local.catalog().host()));
+  }
+
+  private List<Problem> invitations() {
+    return here.misusedInvitations().stream()
+        .map(host ->
+            new Problem(
+                Kind.INVITATION_MISUSED,
+                Subject.server(host),
+                "someone else used the invitation for %s, with a different key".formatted(host),
+                Remedy.byHand(
+                    "if the host %1$s in 'backstay host list' is not yours: backstay host remove %1$s. To clear this finding, invite the host again: backstay host invite %1$s"
+                        .formatted(host))))
+        .toList();
+  }
+}

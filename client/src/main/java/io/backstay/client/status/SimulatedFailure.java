@@ -1,0 +1,60 @@
+package io.backstay.client.status;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * A simulated failure (rule P18). It expires at a fixed time, regardless of which commands and
+ * servers are still running.
+ *
+ * @param servers one server, or the two that are partitioned from each other
+ */
+public record SimulatedFailure(Kind kind, List<String> servers, Instant since, Instant until) {
+  /** What fails. */
+  public enum Kind {
+    @JsonProperty("fail-server")
+    SERVER("fail-server"),
+    @JsonProperty("fail-disk")
+    DISK("fail-disk"),
+    @JsonProperty("partition")
+    PARTITION("partition");
+
+    private final String word;
+
+    Kind(String word) {
+      this.word = word;
+    }
+
+    /** The name of the failure on the command line. */
+    public String word() {
+      return word;
+    }
+  }
+
+  public SimulatedFailure {
+    servers = servers.stream().sorted().toList();
+    if (servers.size() != (kind == Kind.PARTITION ? 2 : 1))
+      throw new IllegalArgumentException("%s of %s".formatted(kind.word, servers));
+  }
+
+  /** A failure is inactive before its start time, in case the clock was set back. */
+  public boolean isAt(Instant now) {
+    return !now.isBefore(since) && now.isBefore(until);
+  }
+
+  /** At most one failure with each id exists at a time. */
+  public String id() {
+    return kind.word + "-" + String.join("-", servers);
+  }
+
+  /** For example, "a0 is stopped". */
+  public String what() {
+    return switch (kind) {
+      case SERVER -> servers.getFirst() + " is stopped";
+      case DISK -> servers.getFirst() + " is getting I/O errors from its disk";
+      case PARTITION ->
+          "%s and %s cannot connect to each other".formatted(servers.getFirst(), servers.getLast());
+    };
+  }
+}

@@ -1,0 +1,189 @@
+package io.backstay.client.status;
+
+import io.backstay.client.connection.Connection;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.VolumeRecords;
+import io.backstay.diagnosis.Problem;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.UnreachableException;
+import io.backstay.worker.Runs;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The state of the group. Each call queries all servers in parallel and waits at most a few
+ * seconds. Servers that do not respond are reported as unknown.
+ */
+public final class StatusClient {
+  private final Connection connection;
+  private final HostProbe probe;
+
+  public StatusClient(Connection connection, HostProbe probe) {
+    this.connection = connection;
+    this.probe = probe;
+  }
+
+  /** Servers, volumes and running operations. The volume list is empty if it is unavailable. */
+  public StatusReport report() throws IOException, InterruptedException {
+    return new Survey(probe, connection.servers(), this::askTemporal, connection.time()).take();
+  }
+
+  /** Listing a run proves that Temporal serves the namespace. */
+  private void askTemporal() throws UnreachableException {
+    try {
+      connection.runs().requireOwnNamespace();
+    } catch (RefusedException e) {
+      throw new UnreachableException(e.getMessage(), e);
+    }
+    connection.runs().list(Optional.empty(), Runs.Which.OPEN, 1);
+  }
+
+  /**
+   * Like {@link #report}, for callers that rely on the list of volumes.
+   *
+   * @throws RefusedException {@code unreachable} if neither the catalog nor a copy of it is
+   *     available
+   */
+  public StatusReport withVolumes() throws RefusedException, IOException, InterruptedException {
+    StatusReport report = report();
+    if (report.catalogConfirmed().isPresent()) return report;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNREACHABLE, "the list of volumes is not available")
+            .attempted("query the catalog " + connection.catalogName())
+            .found(report.notUp().getOrDefault(connection.catalogName(), "the request timed out"))
+            .next("check the servers with 'backstay status', then try again"));
+  }
+
+  /**
+   * The verdict for a monitoring system.
+   *
+   * @param volumes empty for the whole group, including its servers
+   * @throws RefusedException {@code unknown-volume}
+   */
+  public Health health(List<String> volumes, Health.AgesMax ages)
+      throws RefusedException, IOException, InterruptedException {
+    for (String volume : volumes) VolumeRecords.find(connection.servers(), volume);
+    return Health.of(withVolumes(), volumes, ages);
+  }
+
+  /**
+   * What is wrong, and how to fix it.
+   *
+   * @param volume limits the diagnosis to this volume and the servers; empty for the whole group
+   * @throws RefusedException {@code unknown-volume}
+   */
+  public Diagnosis diagnose(Optional<String> volume)
+      throws RefusedException, IOException, InterruptedException {
+    StatusReport report = report();
+    boolean isUnknown =
+        volume.isPresent()
+            && !report.notUp().containsKey(connection.catalogName())
+            && report.volumes().stream().noneMatch(one -> one.name().equals(volume.get()));
+    if (isUnknown) throw VolumeRecords.unknown(connection.servers().catalog(), volume.get());
+    List<Problem> problems =
+        report.problems().stream()
+            .filter(one -> volume.isEmpty() || one.concerns(volume.get()))
+            .toList();
+    return new Diagnosis(
+        report.time(), problems, Diagnosis.unknown(report, connection.catalogName()));
+  }
+
+  /** All servers, with the volumes that depend on each. */
+  public Partial<List<ListedServer>> servers()
+      throws RefusedException, IOException, InterruptedException {
+    StatusReport report = withVolumes();
+    return new Partial<>(servers(report), report.serversNotUp());
+  }
+
+  /** All hosts, by name. */
+  public List<ListedHost> hosts() throws IOException, InterruptedException {
+    return hosts(report().servers(), connection.catalogName());
+  }
+
+  /**
+   * @param volumes the volumes that depend on the server, sorted by name
+   */
+  public record ListedServer(
+      String name,
+      Role role,
+      String node,
+      Map<String, String> labels,
+      String address,
+      StatusReport.State state,
+      List<String> volumes) {}
+
+  static List<ListedServer> servers(StatusReport report) {
+    return report.servers().stream()
+        .map(server ->
+            new ListedServer(
+                server.name(),
+                server.role(),
+                server.node(),
+                server.labels(),
+                server.address(),
+                server.state(),
+                report.volumes().stream()
+                    .filter(volume -> uses(volume).anyMatch(server.name()::equals))
+                    .map(StatusReport.Volume::name)
+                    .toList()))
+        .toList();
+  }
+
+  /** Includes a previous proxy that still holds diffs of the volume. */
+  private static Stream<String> uses(StatusReport.Volume volume) {
+    Hops hops = volume.hops();
+    return Stream.of(
+            Stream.of(volume.storage()),
+            hops.proxies().stream().map(Hops.AtProxy::server),
+            hops.archives().stream().map(Hops.AtArchive::server),
+            hops.replicas().stream().map(Hops.AtArchive::server))
+        .flatMap(names -> names);
+  }
+
+  /**
+   * @param hasCatalog whether the host runs the catalog; operators run commands on that host
+   * @param away its servers that are currently unreachable
+   * @param certificateDaysLeft days until the earliest certificate expiry; empty if no server
+   *     responds
+   */
+  public record ListedHost(
+      String host,
+      String address,
+      boolean hasCatalog,
+      List<String> servers,
+      List<String> away,
+      Optional<Long> certificateDaysLeft) {}
+
+  static List<ListedHost> hosts(List<StatusReport.Server> servers, String catalog) {
+    List<ListedHost> hosts = new ArrayList<>();
+    servers.stream()
+        .collect(
+            Collectors.groupingBy(StatusReport.Server::node, TreeMap::new, Collectors.toList()))
+        .forEach((host, value) ->
+            hosts.add(
+                new ListedHost(
+                    host,
+                    ServerRecord.hostOf(value.getFirst().address()),
+                    value.stream().anyMatch(server -> server.name().equals(catalog)),
+                    value.stream().map(StatusReport.Server::name).toList(),
+                    value.stream()
+                        .filter(server -> server.state() != StatusReport.State.UP)
+                        .map(StatusReport.Server::name)
+                        .toList(),
+                    value.stream()
+                        .flatMap(server -> server.certificateDaysLeft().stream())
+                        .min(Comparator.naturalOrder()))));
+    return hosts;
+  }
+}

@@ -1,0 +1,313 @@
+package io.backstay.client.status;
+
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.backstay.diagnosis.Problem;
+import io.backstay.model.Role;
+import io.backstay.model.VolumeKind;
+import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.Crashes;
+import io.backstay.wire.Recoverable;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The state of the group on this host (docs/schemas/status.json). It contains only facts that a
+ * server has just confirmed. Everything else is reported as unknown, with the time of the last
+ * confirmation.
+ *
+ * @param catalogConfirmed when the catalog last confirmed the list of volumes; empty if no copy of
+ *     the catalog is available
+ * @param operations running and waiting operations
+ * @param protocol the version that the group uses (rule N12)
+ * @param simulated the simulated failures
+ * @param deleted volumes and points that can be undeleted, newest first
+ * @param serverProblems problems of servers, in repair order
+ */
+public record StatusReport(
+    String group,
+    String directory,
+    Instant time,
+    Process supervisor,
+    List<Server> servers,
+    Temporal temporal,
+    Optional<Instant> catalogConfirmed,
+    List<Volume> volumes,
+    List<CurrentOperation> operations,
+    @JsonIgnore int protocol,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SimulatedFailure> simulated,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Recoverable> deleted,
+    @JsonIgnore List<Problem> serverProblems) {
+  /**
+   * Renewal is due six months before expiry. With fewer days than this left, it must have failed.
+   */
+  static final int CERTIFICATE_DAYS_MIN = 90;
+
+  /** All problems of the group, without duplicates, in repair order. */
+  public List<Problem> problems() {
+    Map<String, Problem> all = new LinkedHashMap<>();
+    Stream.concat(
+            serverProblems.stream(),
+            volumes.stream()
+                .flatMap(volume -> volume.problems().stream())
+                .filter(problem -> !problem.isOfServer()))
+        .forEach(problem -> all.putIfAbsent(problem.id(), problem));
+    return List.copyOf(all.values());
+  }
+
+  StatusReport with(List<Volume> volumes, List<Problem> problems) {
+    return new StatusReport(
+        group,
+        directory,
+        time,
+        supervisor,
+        servers,
+        temporal,
+        catalogConfirmed,
+        volumes,
+        operations,
+        protocol,
+        simulated,
+        deleted,
+        problems);
+  }
+
+  /** The servers that did not respond, including Temporal, with the reason if known. */
+  public Map<String, String> notUp() {
+    Map<String, String> reasons = new LinkedHashMap<>();
+    for (Server server : servers)
+      if (server.state() != State.UP) reasons.put(server.name(), server.trouble().orElse("down"));
+    if (temporal.state() != State.UP)
+      reasons.put(HostFacts.TEMPORAL, temporal.trouble().orElse("down"));
+    return reasons;
+  }
+
+  /** Like {@link #notUp}, without Temporal. */
+  public Map<String, String> serversNotUp() {
+    Map<String, String> reasons = notUp();
+    reasons.remove(HostFacts.TEMPORAL);
+    return reasons;
+  }
+
+  /** The state of a process. */
+  public enum State {
+    /** The process has just responded and authenticated itself. */
+    UP,
+    /** The process belongs on this host but is not running. */
+    DOWN,
+    /** The process did not respond. */
+    UNKNOWN
+  }
+
+  /** A process that cannot be queried over a connection. */
+  public record Process(Optional<Long> pid, State state) {}
+
+  /**
+   * @param since if the state is UNKNOWN, when the server was last UP, if ever
+   * @param certificateDaysLeft days until its current certificate expires
+   * @param trouble the reason why it is not UP
+   * @param disk the disk that holds its data
+   * @param labels its location labels, from the catalog
+   * @param otherCatalog present if the server's history has diverged from the catalog's
+   * @param copies outdated duplicates of other servers that this server has stopped
+   * @param crashes present if it has crashed within the last day
+   */
+  public record Server(
+      String name,
+      Role role,
+      String node,
+      Optional<Long> pid,
+      String address,
+      State state,
+      Optional<Instant> since,
+      Optional<Instant> started,
+      Optional<String> software,
+      Optional<Long> certificateDaysLeft,
+      Optional<String> trouble,
+      Optional<ServerDisk> disk,
+      Map<String, String> labels,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> otherCatalog,
+      @JsonIgnore List<Reply.OlderCopy> copies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Crashes> crashes) {}
+
+  /**
+   * The log of a volume.
+   *
+   * @param capacityBytes maximum of {@code usedBytes}
+   * @param bytesPerSecond average growth
+   * @param notDurableBytes recent log bytes that a power failure would lose
+   * @param notWrittenBytes recent log bytes that may not have reached the data device
+   * @param secondsToFull time until the log is full at this rate, if no space is released
+   * @param protectedNow whether the log is kept for an archive
+   * @param givenUp when the log overflowed and its oldest part was discarded
+   */
+  public record Log(
+      long usedBytes,
+      long capacityBytes,
+      long bytesPerSecond,
+      long notDurableBytes,
+      long notWrittenBytes,
+      Optional<Long> secondsToFull,
+      int session,
+      boolean protectedNow,
+      Optional<Instant> givenUp,
+      int cuts,
+      Optional<Newest> newestCut) {
+    static Log of(Reply.LogFacts facts) {
+      return new Log(
+          facts.usedBytes(),
+          facts.capacityBytes(),
+          facts.bytesPerSecond(),
+          facts.notDurableBytes(),
+          facts.notWrittenBytes(),
+          facts.secondsToFull(),
+          facts.session(),
+          facts.protectedNow(),
+          facts.givenUp(),
+          facts.cuts(),
+          facts.newestCut().map(cut -> new Newest(cut.gid(), cut.time())));
+    }
+  }
+
+  /** The Temporal server that runs the workflows. */
+  public record Temporal(
+      String address,
+      String uiUrl,
+      Optional<Long> pid,
+      boolean embedded,
+      String namespace,
+      State state,
+      Optional<Instant> since,
+      Optional<String> trouble) {}
+
+  /**
+   * @param state from the storage server's state table; UNKNOWN if it is unreachable
+   * @param nbdUri present for a logged volume while it is served
+   * @param log present whenever {@code nbdUri} is
+   * @param newestRestorable newest point at the primary archive; empty if there is none, or if the
+   *     archive did not respond (see {@code trouble})
+   * @param upToDateAt time of the newest state that the primary archive can restore. For a logged
+   *     volume, this time advances even without writes
+   * @param ageSeconds age of that state
+   * @param unknownSince when the primary archive last responded; empty if it is reachable now or
+   *     has never responded
+   * @param proven time of the newest point at the primary archive that was verified against the
+   *     source
+   * @param proxies the proxies for its log, in order of preference
+   * @param standbys other servers that receive the same client writes
+   * @param problems the volume's problems, including its unreachable servers
+   */
+  public record Volume(
+      String name,
+      VolumeKind kind,
+      long sizeBytes,
+      String state,
+      Optional<String> nbdUri,
+      Optional<Log> log,
+      Optional<Newest> newestRestorable,
+      Optional<Instant> upToDateAt,
+      Optional<Long> ageSeconds,
+      Optional<Instant> unknownSince,
+      Optional<Instant> proven,
+      String device,
+      String storage,
+      List<String> archives,
+      String primary,
+      List<String> proxies,
+      List<Standby> standbys,
+      Hops hops,
+      @JsonIgnore List<Problem> problems) {
+    /** One line for each problem. */
+    @JsonProperty
+    public List<String> trouble() {
+      return problems.stream().map(Problem::line).toList();
+    }
+
+    /** Computed from the other fields. */
+    @JsonProperty
+    public Protection protection() {
+      Hops.AtArchive archive = hops.archive(primary);
+      if (archive.state() != State.UP) return Protection.UNKNOWN;
+      if (newestRestorable.isEmpty()) return Protection.NONE;
+      if (kind == VolumeKind.PLAIN) return Protection.FULL_BACKUPS;
+      if (state.equals(State.UNKNOWN.name())) return Protection.UNKNOWN;
+      boolean followed = state.startsWith(FOLLOWED) && log.map(Log::protectedNow).orElse(true);
+      return followed && !proxies.isEmpty() && !archive.isStuck()
+          ? Protection.CONTINUOUS
+          : Protection.INTERRUPTED;
+    }
+  }
+
+  /**
+   * A second storage server of a logged volume (rule R8).
+   *
+   * @param state from that server's state table; UNKNOWN if it is unreachable
+   * @param nbdUri present while the volume is served there
+   * @param successor whether it is about to become the target
+   */
+  public record Standby(
+      String storage, String state, Optional<String> nbdUri, String device, boolean successor) {
+    /** Human-readable text. */
+    public String words() {
+      return "%s, %s%s"
+          .formatted(
+              storage,
+              nbdUri.map(uri -> "served at " + uri).orElseGet(() -> stateWords(state, false)),
+              successor ? ", about to become the target" : "");
+    }
+  }
+
+  /**
+   * Describes a state from the storage's state table. The text does not say how the volume is
+   * protected.
+   *
+   * @param served whether clients can connect; a fault can make this false in any state
+   */
+  public static String stateWords(String state, boolean served) {
+    return switch (state) {
+      case "CLEAR" -> "unknown to its storage server";
+      case "SYNC_READY", "TARGET" -> served ? "served" : "not served";
+      case "TARGET_STOPPED" -> "stopped";
+      case "RESTORING" -> "being restored";
+      case "UNKNOWN" -> "state unknown";
+      default -> state.toLowerCase(Locale.ROOT).replace('_', ' ');
+    };
+  }
+
+  /** Name prefix of all states in which a storage keeps the log for an archive. */
+  private static final String FOLLOWED = "TARGET";
+
+  /** The points in time to which the primary archive can restore a volume. */
+  public enum Protection {
+    /** Any moment, up to a few seconds ago. */
+    CONTINUOUS,
+    /** Only the moments when backups were taken. Writes since the last backup are not included. */
+    FULL_BACKUPS,
+    /** Only older moments, because this volume's log is not currently reaching the archive. */
+    INTERRUPTED,
+    /** Nothing can be restored. */
+    NONE,
+    /** Unknown, because a server did not respond. */
+    UNKNOWN;
+
+    /** Whether each write is expected to reach the archive through the log within seconds. */
+    boolean isOfLog() {
+      return this == CONTINUOUS || this == INTERRUPTED;
+    }
+
+    /** For example, "full backups". */
+    public String words() {
+      return name().toLowerCase(Locale.ROOT).replace('_', ' ');
+    }
+  }
+
+  /** The newest point of a volume, or the newest cut of its log. */
+  public record Newest(long gid, Instant time) {}
+}

@@ -1,0 +1,2 @@
+/** Volumes, and how they are served. */
+package io.backstay.client.volume;

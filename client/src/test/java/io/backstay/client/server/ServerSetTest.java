@@ -1,0 +1,112 @@
+package io.backstay.client.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.type;
+
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Labels are changed by compare-and-set (rule R7). */
+class ServerSetTest {
+  private ServerRecord stored =
+      new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", "").withLabels(Map.of("rack", "r1"));
+  private long version = 1;
+  private int written;
+
+  /** Concurrent changes between the read and the write. */
+  private final List<Runnable> others = new ArrayList<>();
+
+  private final Servers catalog =
+      new Servers() {
+        @Override
+        public Reply call(String server, Command command) {
+          return switch (command) {
+            case Command.ReadCatalog _ -> read();
+            case Command.WriteServer write when write.expectedVersion() == version -> {
+              write(write.server());
+              yield new Reply.Written(version);
+            }
+            case Command.WriteServer _ ->
+                new Reply.Refused(Refusal.of(RefusalCode.VERSION_CONFLICT, "changed by others"));
+            default -> throw new AssertionError(command);
+          };
+        }
+
+        @Override
+        public CatalogView catalog() {
+          throw new AssertionError("an old copy is not good enough");
+        }
+      };
+
+  private Reply read() {
+    var records =
+        new Reply.CatalogRecords(
+            new CatalogMark(new History("0000000a", List.of()), version),
+            "g",
+            List.of(stored),
+            Map.of("a0", version),
+            List.of(),
+            List.of(),
+            List.of());
+    if (!others.isEmpty()) others.removeFirst().run();
+    return records;
+  }
+
+  private void write(ServerRecord server) {
+    stored = server;
+    version++;
+    written++;
+  }
+
+  private ServerClient.Changed change(Map<String, String> given, String... removed)
+      throws Exception {
+    return ServerClient.change(catalog, "c0", "a0", given, List.of(removed));
+  }
+
+  @Test
+  void labelsAreAddedChangedAndRemoved() throws Exception {
+    ServerClient.Changed changed = change(Map.of("datacenter", "tokyo", "rack", "r2"));
+    assertThat(changed.labels()).isEqualTo(Map.of("datacenter", "tokyo", "rack", "r2"));
+    assertThat(changed.before()).isEqualTo(Map.of("rack", "r1"));
+    assertThat(stored.labels()).isEqualTo(Map.of("datacenter", "tokyo", "rack", "r2"));
+    assertThat(change(Map.of(), "rack", "datacenter").labels()).isEmpty();
+    assertThat(stored.labels()).isEmpty();
+  }
+
+  @Test
+  void concurrentChangesArePreserved() throws Exception {
+    others.add(() -> write(stored.withLabels(Map.of("rack", "r1", "datacenter", "osaka"))));
+    change(Map.of("rack", "r2"));
+    assertThat(stored.labels()).isEqualTo(Map.of("datacenter", "osaka", "rack", "r2"));
+  }
+
+  @Test
+  void anUpdateGivesUpAfterRepeatedConflicts() {
+    for (int i = 0; i < 100; i++) others.add(() -> version++);
+    assertThatThrownBy(() -> change(Map.of("rack", "r2")))
+        .asInstanceOf(type(RefusedException.class))
+        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.VERSION_CONFLICT));
+    assertThat(written).isZero();
+  }
+
+  @Test
+  void nothingIsWrittenIfNothingChanges() throws Exception {
+    assertThat(change(Map.of("rack", "r1"), "room"))
+        .matches(same -> same.labels().equals(same.before()));
+    assertThat(written).isZero();
+  }
+}

@@ -1,0 +1,79 @@
+package io.backstay.host.failure;
+
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Devices;
+import io.backstay.seam.Directory;
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Simulates a failed disk for the directory of a server (rule P18). During the failure, every
+ * method that declares IOException throws it, both on the directory and on files opened in it.
+ *
+ * @param directory only files under this directory fail
+ */
+public record FailingDisk(Path directory, BooleanSupplier fails) {
+  private static final List<Class<?>> WRAPPED =
+      List.of(Directory.class, BlockDevice.class, AppendFile.class);
+
+  private interface Call {
+    Object make(Method method, Object[] arguments) throws Throwable;
+  }
+
+  public Directory over(Directory real) {
+    return (Directory)
+        proxy(Directory.class, (method, arguments) -> failing(real, method, arguments));
+  }
+
+  public Devices over(Devices real) {
+    return (Devices)
+        proxy(
+            Devices.class,
+            (method, arguments) ->
+                isHere(arguments)
+                    ? failing(real, method, arguments)
+                    : invoke(real, method, arguments));
+  }
+
+  /** For {@link Devices}, the first argument is the path. */
+  private boolean isHere(Object... arguments) {
+    return arguments != null
+        && arguments[0] instanceof String path
+        && Path.of(path).startsWith(directory);
+  }
+
+  private Object failing(Object real, Method method, Object... arguments) throws Throwable {
+    boolean mayFail = List.of(method.getExceptionTypes()).contains(IOException.class);
+    // Never fail close(), so that file descriptors are always released.
+    if (mayFail && !method.getName().equals("close") && fails.getAsBoolean())
+      throw new IOException(
+          "%s: Input/output error (%s; simulated)"
+              .formatted(real instanceof Devices ? arguments[0] : real, method.getName()));
+    Object result = invoke(real, method, arguments);
+    Class<?> type = method.getReturnType();
+    return WRAPPED.contains(type)
+        ? proxy(type, (value, given) -> failing(result, value, given))
+        : result;
+  }
+
+  private static Object invoke(Object real, Method method, Object... arguments) throws Throwable {
+    try {
+      return method.invoke(real, arguments);
+    } catch (InvocationTargetException e) {
+      throw e.getCause();
+    }
+  }
+
+  private static Object proxy(Class<?> type, Call call) {
+    return Proxy.newProxyInstance(
+        type.getClassLoader(),
+        new Class<?>[] {type},
+        (_, method, arguments) -> call.make(method, arguments));
+  }
+}

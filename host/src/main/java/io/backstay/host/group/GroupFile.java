@@ -1,0 +1,315 @@
+package io.backstay.host.group;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import io.backstay.device.SmallFile;
+import io.backstay.model.Names;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.net.HostPort;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The file group.json: the choices that {@code up} made when it created the group (rule K8).
+ *
+ * @param format format version of this file
+ * @param group id of the group; part of every certificate
+ * @param node name of this host in the group
+ * @param servers catalog, storages, proxies, archives, workers, in the order in which they are
+ *     started
+ * @param removed names of servers that left the group, or are about to leave it (rule R9). These
+ *     names are never reused, because the old server's files may still exist
+ * @param test whether failures may be simulated in the group (rule P18)
+ * @param hosts how other hosts reach this one; empty in a single-host group
+ */
+public record GroupFile(
+    int format,
+    String group,
+    String node,
+    Instant made,
+    TemporalPlace temporal,
+    List<ServerRecord> servers,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Set<String> removed,
+    Boolean test,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts) {
+  public static final int FORMAT = 1;
+  public static final String LOOPBACK = "127.0.0.1:";
+  private static final Pattern PORT = Pattern.compile(":(\\d{1,5})(/|$)");
+
+  /**
+   * The Temporal server that runs the workflows.
+   *
+   * @param address host:port of the frontend (gRPC)
+   * @param uiUrl URL of the web UI, with a path that only the operator knows; empty for an external
+   *     server
+   * @param embedded whether the supervisor runs it
+   * @param closed whether connecting requires a group member's certificate
+   * @param cluster the host name in an external cluster's certificate, which is issued by a
+   *     different CA; empty for the group's own server
+   * @param payloadKey secret of the {@link io.backstay.worker.PayloadKey}; empty if the cluster is
+   *     allowed to read inputs and results
+   */
+  public record TemporalPlace(
+      String address,
+      String uiUrl,
+      String namespace,
+      boolean embedded,
+      Boolean closed,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> cluster,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
+    public TemporalPlace {
+      Objects.requireNonNull(address, "address");
+      Objects.requireNonNull(uiUrl, "uiUrl");
+      Objects.requireNonNull(namespace, "namespace");
+      closed = closed == null ? Boolean.valueOf(embedded) : closed;
+      cluster = cluster == null ? Optional.empty() : cluster;
+      payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
+    }
+
+    public TemporalPlace(
+        String address, String uiUrl, String namespace, boolean embedded, boolean closed) {
+      this(address, uiUrl, namespace, embedded, closed, Optional.empty(), Optional.empty());
+    }
+
+    public TemporalPlace(String address, String uiUrl, String namespace, boolean embedded) {
+      this(address, uiUrl, namespace, embedded, embedded);
+    }
+
+    boolean hasOwnCertificate() {
+      return closed && cluster.isEmpty();
+    }
+
+    TemporalPlace announced(Hosts hosts) {
+      return embedded ? new TemporalPlace(hosts.at(port(address)), uiUrl, namespace, true) : this;
+    }
+
+    /** This Temporal server as seen from a host that does not run it. */
+    public TemporalPlace elsewhere() {
+      return new TemporalPlace(address, "", namespace, false, closed, cluster, payloadKey);
+    }
+
+    /** Describes a second Temporal server that runs alongside this one, without a web UI. */
+    public TemporalPlace at(int port) {
+      return new TemporalPlace(LOOPBACK + port, "", namespace, true);
+    }
+  }
+
+  public GroupFile {
+    Names.require("group", group);
+    Names.require("node", node);
+    Objects.requireNonNull(made, "made");
+    Objects.requireNonNull(temporal, "temporal");
+    servers = List.copyOf(servers);
+    removed = removed == null ? Set.of() : Set.copyOf(removed);
+    test = test != null && test; // Earlier releases did not write this field.
+    if (format != FORMAT) {
+      throw new IllegalArgumentException(
+          "group.json has format %d; this release supports format %d".formatted(format, FORMAT));
+    }
+  }
+
+  public List<ServerRecord> servers(Role role) {
+    return servers.stream().filter(server -> server.role() == role).toList();
+  }
+
+  /** The catalog server, which may be on this host or another. */
+  public ServerRecord catalog() {
+    return hosts.flatMap(Hosts::catalog).orElseGet(() -> servers(Role.CATALOG).getFirst());
+  }
+
+  /** Whether this is an operator's own host, which has keys but no servers (rule N4). */
+  public boolean isOfOperator() {
+    return servers.isEmpty();
+  }
+
+  /**
+   * Whether the group was created on this host. Only this first host has the catalog, the
+   * certificate authority and the operator's keys.
+   */
+  public boolean isOfFirstHost() {
+    return hosts.flatMap(Hosts::catalog).isEmpty();
+  }
+
+  /** Creates a group file with no removed servers and with simulated failures disabled. */
+  public GroupFile(
+      int format,
+      String group,
+      String node,
+      Instant made,
+      TemporalPlace temporal,
+      List<ServerRecord> servers) {
+    this(format, group, node, made, temporal, servers, Set.of(), false, Optional.empty());
+  }
+
+  /**
+   * The file for a joining host.
+   *
+   * @param group id of the group
+   * @param node name of the host
+   * @param temporal the first host's Temporal server
+   */
+  public static GroupFile joined(
+      String group, String node, Instant now, TemporalPlace temporal, boolean test, Hosts hosts) {
+    return new GroupFile(
+        FORMAT, group, node, now, temporal, List.of(), Set.of(), test, Optional.of(hosts));
+  }
+
+  /** The group file after a joined host takes over from the first host. Keeps names and ports. */
+  public GroupFile on(GroupFile joined) throws RefusedException {
+    Hosts ownHosts = joined.hosts().orElseThrow();
+    Hosts mine = hosts.orElseThrow();
+    Set<String> given = new TreeSet<>(mine.given());
+    joined.servers().forEach(server -> given.remove(server.name()));
+    Hosts now =
+        Hosts.first(ownHosts.address(), ownHosts.listen(), mine.invitationPort()).giving(given);
+    List<ServerRecord> all =
+        Stream.concat(
+                servers.stream()
+                    .map(server ->
+                        new ServerRecord(
+                            server.name(),
+                            server.role(),
+                            joined.node(),
+                            now.at(port(server.address())),
+                            server.metricsAddress())),
+                joined.servers().stream())
+            .sorted(Comparator.comparingInt(server -> Roster.ROLES.indexOf(server.role())))
+            .toList();
+    return new GroupFile(
+        format,
+        group,
+        joined.node(),
+        made,
+        temporal.announced(now),
+        all,
+        removed,
+        test,
+        Optional.of(now));
+  }
+
+  /**
+   * A joined host's group file after the catalog's address has changed (rule N6). The group's own
+   * Temporal server moves with the catalog.
+   */
+  public GroupFile following(ServerRecord catalog) {
+    TemporalPlace place = temporal;
+    if (place.hasOwnCertificate())
+      place =
+          new TemporalPlace(
+              new HostPort(catalog.host(), port(place.address())).toString(),
+              "",
+              place.namespace(),
+              false,
+              true);
+    return with(place).with(hosts.orElseThrow().following(catalog));
+  }
+
+  /** A copy with the given host name; all servers get the announced address. */
+  GroupFile at(String name) {
+    List<ServerRecord> moved =
+        servers.stream()
+            .map(server ->
+                new ServerRecord(
+                        server.name(),
+                        server.role(),
+                        name,
+                        hosts.orElseThrow().at(port(server.address())),
+                        server.metricsAddress())
+                    .withLabels(server.labels()))
+            .toList();
+    return new GroupFile(format, group, name, made, temporal, moved, removed, test, hosts);
+  }
+
+  public GroupFile with(TemporalPlace place) {
+    return new GroupFile(format, group, node, made, place, servers, removed, test, hosts);
+  }
+
+  /** A copy with the given servers. */
+  public GroupFile with(List<ServerRecord> newServers) {
+    return new GroupFile(format, group, node, made, temporal, newServers, removed, test, hosts);
+  }
+
+  /**
+   * A copy with the server marked as removed. The server stays listed until the catalog drops it.
+   */
+  public GroupFile removing(String server) {
+    Set<String> names = new TreeSet<>(removed);
+    names.add(server);
+    return new GroupFile(format, group, node, made, temporal, servers, names, test, hosts);
+  }
+
+  public GroupFile with(Hosts hosts) {
+    return new GroupFile(
+        format, group, node, made, temporal, servers, removed, test, Optional.of(hosts));
+  }
+
+  /** Names that must not be assigned to new servers. */
+  public Set<String> taken() {
+    Set<String> names = new TreeSet<>(removed);
+    hosts.ifPresent(known -> names.addAll(known.given()));
+    return names;
+  }
+
+  /** Whether this host runs the named server. */
+  public boolean has(String server) {
+    return servers.stream().anyMatch(one -> one.name().equals(server));
+  }
+
+  /** All ports allocated to the group on this host. */
+  public Set<Integer> ports() {
+    Stream<String> addresses =
+        servers.stream().flatMap(server -> Stream.of(server.address(), server.metricsAddress()));
+    Set<Integer> ports =
+        Stream.concat(addresses, Stream.of(temporal.address(), temporal.uiUrl()))
+            .map(PORT::matcher)
+            .filter(Matcher::find)
+            .map(port -> Integer.parseInt(port.group(1)))
+            .collect(Collectors.toCollection(TreeSet::new));
+    hosts.ifPresent(known -> ports.add(known.invitationPort()));
+    return ports;
+  }
+
+  /** The port in "127.0.0.1:20111" or a URL. */
+  public static int port(String address) {
+    Matcher port = PORT.matcher(address);
+    if (!port.find()) throw new IllegalArgumentException(address + " has no port");
+    return Integer.parseInt(port.group(1));
+  }
+
+  /**
+   * @throws java.nio.file.NoSuchFileException if there is no such file
+   * @throws DamagedGroupException if the file is damaged
+   */
+  public static GroupFile read(Layout layout) throws IOException {
+    try {
+      return Cbor.json().readValue(Files.readAllBytes(layout.groupFile()), GroupFile.class);
+    } catch (JsonProcessingException e) {
+      throw new DamagedGroupException(
+          "%s cannot be read: %s".formatted(layout.groupFile(), e.getOriginalMessage()), e);
+    }
+  }
+
+  public void write(Layout layout) throws IOException {
+    SmallFile.replace(
+        layout.groupFile(), Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(this));
+  }
+
+  /** Prefixes an absolute path with this host, as HOST:/PATH, if the group has several hosts. */
+  public String place(String path) {
+    return path.startsWith("/") && hosts().isPresent() ? node() + ":" + path : path;
+  }
+}

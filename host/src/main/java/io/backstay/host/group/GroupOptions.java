@@ -1,0 +1,100 @@
+package io.backstay.host.group;
+
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The options of {@code up}.
+ *
+ * @param temporal host:port of an existing Temporal server; used only when the group is created
+ * @param namespace the group's namespace on that server
+ * @param onlyWhile stop the group when this process exits
+ * @param servers number of storages, proxies and archives; the default is one of each for a new
+ *     group, and the current number otherwise
+ * @param labels labels for the new servers
+ * @param test whether failures may be simulated; used only when the group is created
+ * @param address address for connections from other hosts; empty to keep the group's setting
+ * @param listen IP address that the servers listen on; used only with {@code address}
+ */
+public record GroupOptions(
+    Optional<String> temporal,
+    Optional<String> namespace,
+    Optional<Long> onlyWhile,
+    Map<Role, Integer> servers,
+    Map<String, String> labels,
+    boolean test,
+    Optional<String> address,
+    String listen) {
+  public static final GroupOptions DEFAULT =
+      new GroupOptions(Optional.empty(), Optional.empty(), Optional.empty());
+  private static final String NAMESPACE = "backstay";
+  private static final Set<Role> SEVERAL = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+
+  /** There is no benefit to running more servers than this on one host. */
+  private static final int SERVERS_MAX = 9;
+
+  public GroupOptions(
+      Optional<String> temporal, Optional<String> namespace, Optional<Long> onlyWhile) {
+    this(temporal, namespace, onlyWhile, Map.of(), Map.of(), false);
+  }
+
+  /** For a single-host group, or a group that already exists. */
+  public GroupOptions(
+      Optional<String> temporal,
+      Optional<String> namespace,
+      Optional<Long> onlyWhile,
+      Map<Role, Integer> servers,
+      Map<String, String> labels,
+      boolean test) {
+    this(temporal, namespace, onlyWhile, servers, labels, test, Optional.empty(), Hosts.EVERYWHERE);
+  }
+
+  /** The defaults for a group that must stop with this process, even if the process is killed. */
+  public static GroupOptions onlyWhileThisProcess() {
+    return new GroupOptions(
+        Optional.empty(), Optional.empty(), Optional.of(ProcessHandle.current().pid()));
+  }
+
+  /** A copy of these options with the address that other hosts connect to. */
+  public GroupOptions at(String newAddress) {
+    return new GroupOptions(
+        temporal,
+        namespace,
+        onlyWhile,
+        servers,
+        labels,
+        test,
+        Optional.of(newAddress),
+        Hosts.EVERYWHERE);
+  }
+
+  public String temporalNamespace() {
+    return namespace.orElse(NAMESPACE);
+  }
+
+  /** A copy of these options with the given number of servers for a role. */
+  public GroupOptions with(Role role, int number) {
+    return new GroupOptions(
+        temporal, namespace, onlyWhile, Map.of(role, number), labels, test, address, listen);
+  }
+
+  public GroupOptions {
+    Objects.requireNonNull(temporal, "temporal");
+    Objects.requireNonNull(namespace, "namespace");
+    Objects.requireNonNull(onlyWhile, "onlyWhile");
+    Objects.requireNonNull(address, "address");
+    Objects.requireNonNull(listen, "listen");
+    servers = Map.copyOf(servers);
+    labels = ServerRecord.checked(labels);
+    servers.forEach((role, number) -> {
+      if (!SEVERAL.contains(role) || number < 1 || number > SERVERS_MAX)
+        throw new IllegalArgumentException(
+            "a group on one host can have 1 to %d servers with role %s; got %d"
+                .formatted(SEVERAL.contains(role) ? SERVERS_MAX : 1, role.word(), number));
+    });
+  }
+}

@@ -1,0 +1,249 @@
+package io.backstay.host.group;
+
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.GroupPrincipal;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The system user for all servers that do not need root privileges (rule N11). The Debian package
+ * creates it. An attacker who compromises such a server gets neither the operator's key nor control
+ * of the host.
+ *
+ * <p>These servers own their directories, certificates and logs, so root never follows a link in
+ * those directories. Everything else in the group's directory belongs to root.
+ *
+ * @param servers names of the servers that run as this user; empty if there are none
+ */
+public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
+  public static final String NAME = "backstay";
+  private static final String ROOT = "root";
+
+  /** Directory of the packaged group. The server user often cannot access other locations. */
+  private static final Path HOME = Path.of("/var/lib/backstay");
+
+  private static final int OWNER_ONLY_FILE = 0600;
+  private static final int OWNER_ONLY = 0700;
+  private static final int ENTERED = 0710;
+
+  /** Lets a server replace its own certificate in the directory, but not root's files. */
+  private static final int SHARED = 01770;
+
+  private static final int READ_BY_ALL = 0644;
+  private static final int READ_BY_GROUP = 0640;
+
+  /** Needed because the web UI uses a port that only root can open (rule U1). */
+  private static final String BIND_CAPABILITY = "net_bind_service";
+
+  /** Environment variables to keep: our own, and those that affect file names and times. */
+  private static final Pattern KEPT = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
+
+  public static ServerUser of(Layout layout, GroupFile group) throws IOException {
+    Set<String> servers = new TreeSet<>();
+    ServerUser user = new ServerUser(layout, group, servers);
+    boolean isOfPackage = HOME.equals(layout.directory().getParent()) && !group.test();
+    if (!isOfPackage || !System.getProperty("user.name").equals(ROOT) || !exists()) return user;
+    for (ServerRecord server : group.servers())
+      if (!needsRoot(server.role()) && user.reaches(layout.serverDirectory(server.name())))
+        servers.add(server.name());
+    // Temporal runs as the same user as the catalog, because it reads the catalog's member list.
+    if (group.temporal().embedded() && servers.contains(group.catalog().name()))
+      servers.add(Member.TEMPORAL);
+    return user;
+  }
+
+  /** The unprivileged user that may run this server; empty if there is none. */
+  public static Optional<String> of(Layout layout, String server) {
+    return Files.isDirectory(layout.ownLogs(server)) ? Optional.of(NAME) : Optional.empty();
+  }
+
+  /**
+   * A storage server needs root to run the administrator's backup hooks, read any disk and control
+   * libvirt (which is equivalent to root). An archive needs root to restore volumes to any path,
+   * even if the storage server is lost.
+   */
+  private static boolean needsRoot(Role role) {
+    return switch (role) {
+      case STORAGE, ARCHIVE -> true;
+      case CATALOG, PROXY, WORKER -> false;
+      case OPERATOR, CLIENT -> throw new IllegalArgumentException("no server: " + role.word());
+    };
+  }
+
+  private static boolean exists() {
+    try {
+      its();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static GroupPrincipal its() throws IOException {
+    return FileSystems.getDefault()
+        .getUserPrincipalLookupService()
+        .lookupPrincipalByGroupName(NAME);
+  }
+
+  /** The directory may be on another disk, under a path accessible only to root. */
+  private boolean reaches(Path directory) throws IOException {
+    Path own = HOME.toRealPath();
+    Path real = Files.exists(directory) ? directory.toRealPath() : own;
+    for (Path at = real.getParent(); at != null; at = at.getParent())
+      if (!at.startsWith(own)
+          && !Files.getPosixFilePermissions(at).contains(PosixFilePermission.OTHERS_EXECUTE))
+        return false;
+    return true;
+  }
+
+  /**
+   * Lets the servers enter the directories that contain their files. Also tightens the permissions
+   * of the other files there; earlier releases relied on the directories being root-only.
+   */
+  public void prepare() throws IOException {
+    if (servers.isEmpty()) return;
+    for (Path entry : entries(layout.directory())) {
+      if (!Files.isDirectory(entry)) setMode(entry, OWNER_ONLY_FILE);
+      else
+        switch (entry.getFileName().toString()) {
+          case "ca", "configs", "servers", "logs", "temporal-build" -> share(entry, ENTERED);
+          case "certs" -> share(entry, SHARED);
+          default -> setMode(entry, OWNER_ONLY);
+        }
+    }
+    for (Path file : entries(layout.authority()))
+      if (file.toString().endsWith(".crt")) setMode(file, READ_BY_ALL);
+    Path uses = MachineFiles.ofServerUser();
+    List<Path> paths = new ArrayList<>(List.of(uses));
+    for (String server : servers) paths.add(layout.ownLogs(server));
+    for (Path directory : paths) Files.createDirectories(directory);
+    share(uses.getParent(), ENTERED);
+    give(paths);
+    share(layout.directory(), ENTERED);
+    share(HOME, ENTERED);
+  }
+
+  private static List<Path> entries(Path directory) throws IOException {
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
+      List<Path> entries = new ArrayList<>();
+      files.forEach(entries::add);
+      return entries;
+    }
+  }
+
+  /** Only for files in directories owned by root. */
+  private static void setMode(Path file, int mode) throws IOException {
+    Files.setAttribute(file, "unix:mode", mode);
+  }
+
+  private static void share(Path file, int mode) throws IOException {
+    Files.getFileAttributeView(file, PosixFileAttributeView.class).setGroup(its());
+    setMode(file, mode);
+  }
+
+  /**
+   * Returns the command that starts this process as its designated user. First transfers the
+   * process's files to that user, because an earlier run, or a root command such as a recovery, may
+   * have left files with a different owner.
+   */
+  public List<String> starting(Member member) throws IOException {
+    String name = member.name();
+    boolean isOwned = servers.contains(name);
+    if (isOwned) claim(name);
+    Path directory =
+        name.equals(Member.TEMPORAL) ? layout.temporal() : layout.serverDirectory(name);
+    // Protect each server's directory separately, because the other servers can now enter the
+    // parent.
+    if (!servers.isEmpty()) setMode(Files.createDirectories(directory), OWNER_ONLY);
+    boolean wasOwned = Files.exists(directory) && Files.getOwner(directory).getName().equals(NAME);
+    if (!isOwned && !wasOwned) return member.command();
+    List<Path> files = new ArrayList<>(List.of(directory.toRealPath(), layout.ownLogs(name)));
+    for (String ending : List.of(".crt", ".key", "-signing.crt", "-signing.key"))
+      files.add(layout.certificates().resolve(name + ending));
+    files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
+    give(isOwned ? NAME : ROOT, files);
+    if (!isOwned) return member.command();
+    for (String ending : List.of(".json", ".identity")) {
+      Path file = layout.config(name).resolveSibling(name + ending);
+      if (Files.exists(file)) share(file, READ_BY_GROUP);
+    }
+    return as(name, member.command());
+  }
+
+  /** Writes the server's identity next to its configuration, which the server cannot do itself. */
+  private void claim(String name) throws IOException {
+    Optional<ServerRecord> server =
+        group.servers().stream().filter(one -> one.name().equals(name)).findFirst();
+    if (server.isEmpty()) return;
+    Files.createDirectories(layout.serverDirectory(name));
+    try {
+      if (ServerDirectory.isOf(server.get().role())) new ServerDirectory(layout, name).claim();
+    } catch (RefusedException e) {
+      throw new IOException(e.refusal().toString(), e);
+    }
+  }
+
+  /** Makes the server user the owner of these directory trees, if any server runs as that user. */
+  public void give(List<Path> directories) throws IOException {
+    if (!servers.isEmpty()) give(NAME, directories);
+  }
+
+  /**
+   * 'chown' never follows links while traversing a directory, even if the directory changes
+   * concurrently. Debian's kernel forbids hard links to other users' files.
+   */
+  private static void give(String user, List<Path> files) throws IOException {
+    List<String> command =
+        new ArrayList<>(List.of("chown", "-R", "-P", "-h", user + ":" + user, "--"));
+    files.forEach(file -> command.add(file.toString()));
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    byte[] said = process.getInputStream().readAllBytes();
+    try {
+      if (process.waitFor() != 0)
+        throw new IOException(new String(said, StandardCharsets.UTF_8).strip());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted: " + String.join(" ", command), e);
+    }
+  }
+
+  /** Wraps the command to run as this user. Keeps only our own environment settings. */
+  public List<String> as(String server, List<String> command) {
+    if (!servers.contains(server)) return command;
+    String rights = server.equals(Member.TEMPORAL) ? "-all,+" + BIND_CAPABILITY : "-all";
+    List<String> words =
+        new ArrayList<>(
+            List.of(
+                "setpriv",
+                "--reuid=" + NAME,
+                "--regid=" + NAME,
+                "--clear-groups",
+                "--no-new-privs",
+                "--bounding-set=" + rights,
+                "--inh-caps=" + rights,
+                "--ambient-caps=" + rights,
+                "--reset-env",
+                "env"));
+    System.getenv()
+        .forEach((name, value) -> {
+          if (KEPT.matcher(name).matches()) words.add(name + "=" + value);
+        });
+    return Stream.concat(words.stream(), command.stream()).toList();
+  }
+}

@@ -1,0 +1,2 @@
+/** The group on this host: its directory with configuration, keys and certificates (rule K8). */
+package io.backstay.host.group;

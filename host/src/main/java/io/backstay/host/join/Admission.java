@@ -1,0 +1,265 @@
+package io.backstay.host.join;
+
+import io.backstay.authority.PeerUri;
+import io.backstay.authority.Pem;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Hosts;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.group.Operators;
+import io.backstay.host.kit.KitKey;
+import io.backstay.host.kit.RecoveryKit;
+import io.backstay.host.supervisor.Group;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.net.HostPort;
+import io.backstay.pki.CertificateAuthority;
+import io.backstay.pki.CertificateRequest;
+import io.backstay.seam.Time;
+import io.backstay.server.OperatorKeys;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.PublicKey;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Admits invited hosts to the group (rule N3). A host first requests certificates for its servers.
+ * Once the servers are running, it requests a connection test, and only then are they added to the
+ * catalog. Both requests are idempotent.
+ */
+public final class Admission {
+  private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+  private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
+
+  private final Layout layout;
+  private final Group.Opening connection;
+  private final Time time;
+
+  public Admission(Layout layout, Group.Opening connection, Time time) {
+    this.layout = layout;
+    this.connection = connection;
+    this.time = time;
+  }
+
+  /** Serves join requests until no invitations remain or the group is stopped. */
+  public void serve(BooleanSupplier isGroupRunning) throws IOException, InterruptedException {
+    GroupFile group = GroupFile.read(layout);
+    Hosts hosts = group.hosts().orElseThrow();
+    Path certificates = layout.certificates();
+    String catalog = group.catalog().name();
+    try (JoinListener listener =
+        new JoinListener(
+            new HostPort(hosts.listen(), hosts.invitationPort()),
+            JoinChannel.serving(
+                certificates.resolve(catalog + ".crt"),
+                certificates.resolve(catalog + ".key"),
+                layout.authority().resolve("ca.crt")),
+            this::answer,
+            time)) {
+      LOG.info("invited hosts can join on port {}", listener.port());
+      while (isGroupRunning.getAsBoolean() && !Invitation.open(layout, time.now()).isEmpty())
+        time.sleep(LOOK_EVERY);
+    }
+  }
+
+  /** Handles one request at a time, so that an invitation is never bound to two keys. */
+  private synchronized JoinAnswer answer(JoinRequest request) {
+    try {
+      return admitted(request);
+    } catch (RefusedException e) {
+      return JoinAnswer.refused(e.refusal());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return JoinAnswer.refused(Refusal.of(RefusalCode.CANCELLED, "the first host is stopping"));
+    } catch (IOException | RuntimeException e) {
+      LOG.error("{}: failed", request, e);
+      return JoinAnswer.refused(
+          Refusal.of(RefusalCode.SERVER_FAILED, "the first host could not process the request")
+              .found(String.valueOf(e.getMessage()))
+              .next("on the first host, see %s".formatted(layout.log("invitations"))));
+    }
+  }
+
+  private JoinAnswer admitted(JoinRequest request)
+      throws RefusedException, IOException, InterruptedException {
+    Invitation invitation = invitation(request);
+    Map<String, PublicKey> keys = keys(invitation, request);
+    invitation = bound(invitation, keys);
+    GroupFile group = GroupFile.read(layout);
+    List<ServerRecord> own = records(invitation, request);
+    if (!request.serving()) {
+      LOG.info("{}: certificates for {}", invitation.host(), keys.keySet());
+      return JoinAnswer.welcome(welcome(group, invitation, keys, own));
+    }
+    Map<String, String> unreached = unreached(group, own);
+    if (unreached.isEmpty()) {
+      for (ServerRecord server : own)
+        write(
+            connection.servers(group), group, server.withKey(PeerUri.key(keys.get(server.name()))));
+      // Cache the catalog, so that this host can find its successor after a takeover.
+      connection.servers(group).catalog();
+      invitation.joined(time.now()).write(layout);
+      LOG.info("{} joined with {}", invitation.host(), keys.keySet());
+    }
+    return JoinAnswer.checked(unreached);
+  }
+
+  /** Does not tell unknown callers which hosts are invited. */
+  private Invitation invitation(JoinRequest request) throws RefusedException, IOException {
+    String shown = JoinChannel.sha256(request.secret().getBytes(StandardCharsets.US_ASCII));
+    return Invitation.of(layout, request.host())
+        .filter(one -> one.isOpen(time.now()))
+        .filter(one ->
+            MessageDigest.isEqual(
+                one.secret().getBytes(StandardCharsets.US_ASCII),
+                shown.getBytes(StandardCharsets.US_ASCII)))
+        .orElseThrow(() -> refused("this invitation is unknown or has expired"));
+  }
+
+  private static RefusedException refused(String message) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.NOT_AUTHORISED, message)
+            .attempted("join the group")
+            .next("on the first host, create a new invitation: backstay host invite HOST"));
+  }
+
+  private static Map<String, PublicKey> keys(Invitation invitation, JoinRequest request)
+      throws RefusedException, IOException {
+    if (!invitation.servers().keySet().equals(request.servers().keySet()))
+      throw refused("this invitation was issued for a different set of servers");
+    Map<String, PublicKey> keys = new TreeMap<>();
+    for (var server : request.servers().entrySet())
+      keys.put(
+          server.getKey(),
+          CertificateRequest.key(Base64.getDecoder().decode(server.getValue().request())));
+    return keys;
+  }
+
+  /**
+   * Binds the invitation to the first keys that use it. Any other key is treated as an impostor.
+   */
+  private Invitation bound(Invitation invitation, Map<String, PublicKey> keys)
+      throws RefusedException, IOException {
+    String shown =
+        JoinChannel.sha256(
+            keys.values().stream().map(PublicKey::getEncoded).toArray(byte[][]::new));
+    if (invitation.key().isEmpty()) {
+      Invitation bound = invitation.boundTo(shown);
+      bound.write(layout);
+      return bound;
+    }
+    if (invitation.key().get().equals(shown)) return invitation;
+    LOG.error(
+        "SOMEONE ELSE used the invitation for {} with a different key. If that was not you,"
+            + " remove the host: backstay host remove {}",
+        invitation.host(),
+        invitation.host());
+    new MisusedInvitations(layout).add(invitation.host());
+    throw refused("this invitation was already used with a different key");
+  }
+
+  private static List<ServerRecord> records(Invitation invitation, JoinRequest request) {
+    List<ServerRecord> records = new ArrayList<>();
+    for (Map.Entry<String, Role> server : invitation.servers().entrySet()) {
+      JoinRequest.Server ownServer = request.servers().get(server.getKey());
+      records.add(
+          new ServerRecord(
+                  server.getKey(),
+                  server.getValue(),
+                  invitation.host(),
+                  new HostPort(invitation.address(), ownServer.port()).toString(),
+                  GroupFile.LOOPBACK + ownServer.metricsPort())
+              .withLabels(invitation.labels()));
+    }
+    return records;
+  }
+
+  private JoinAnswer.Welcome welcome(
+      GroupFile group, Invitation invitation, Map<String, PublicKey> keys, List<ServerRecord> own)
+      throws IOException, InterruptedException {
+    CertificateAuthority authority =
+        CertificateAuthority.open(layout.authority(), group.group(), time);
+    Map<String, String> certificates = new TreeMap<>();
+    for (var key : keys.entrySet())
+      certificates.put(
+          key.getKey(),
+          text(
+              Pem.of(
+                  authority.certify(
+                      key.getKey(),
+                      invitation.servers().get(key.getKey()),
+                      key.getValue(),
+                      invitation.address()))));
+    KitKey kitKey = KitKey.read(layout.directory()).orElseThrow();
+    return new JoinAnswer.Welcome(
+        group.group(),
+        group.temporal().elsewhere(),
+        group.test(),
+        text(Pem.of(authority.certificate())),
+        group.temporal().cluster().isPresent()
+            ? Optional.of(Files.readString(layout.clusterAuthority()))
+            : Optional.empty(),
+        group.catalog(),
+        certificates,
+        own,
+        connection.servers(group).catalog().servers().stream()
+            .filter(server -> !keys.containsKey(server.name()))
+            .toList(),
+        Base64.getEncoder()
+            .encodeToString(
+                RecoveryKit.of(layout.directory(), time.now()).encrypted(kitKey, time.random())),
+        OperatorKeys.linesOf(new Operators(layout).list(group.group())));
+  }
+
+  private static String text(byte[] pem) {
+    return new String(pem, StandardCharsets.US_ASCII);
+  }
+
+  private Map<String, String> unreached(GroupFile group, List<ServerRecord> own)
+      throws InterruptedException {
+    Map<String, String> unreached = new TreeMap<>();
+    for (ServerRecord server : own) {
+      try {
+        connection.requireReachable(group, server);
+      } catch (IOException e) {
+        unreached.put(server.name(), String.valueOf(e.getMessage()));
+      }
+    }
+    return unreached;
+  }
+
+  private static void write(Servers servers, GroupFile group, ServerRecord joined)
+      throws IOException, InterruptedException, RefusedException {
+    String catalog = group.catalog().name();
+    Reply.CatalogRecords records =
+        servers.ask(catalog, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    Optional<ServerRecord> former = records.server(joined.name());
+    // A host that is invited again keeps its labels, unless the invitation specifies labels.
+    ServerRecord server =
+        former
+            .filter(_ -> joined.labels().isEmpty())
+            .map(serverRecord -> joined.withLabels(serverRecord.labels()))
+            .orElse(joined);
+    if (former.equals(Optional.of(server))) return;
+    long version = records.serverVersions().getOrDefault(server.name(), 0L);
+    servers.tell(catalog, new Command.WriteServer(server, version));
+  }
+}

@@ -1,0 +1,67 @@
+package io.backstay.host.join;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.List;
+
+/**
+ * The line that a person copies from the first host to the new host: "bk1." followed by this record
+ * as JSON in URL-safe base64.
+ *
+ * @param host name of the host that may join
+ * @param at host:port that accepts join requests
+ * @param authority SHA-256 of the group's CA certificate; the first host must present a certificate
+ *     from this CA
+ * @param secret known to the two hosts only
+ * @param servers names of the servers that the host will run
+ */
+public record InvitationLine(
+    String host, String at, String authority, String secret, List<String> servers) {
+  private static final String BEGIN = "bk1.";
+
+  public InvitationLine {
+    servers = List.copyOf(servers);
+  }
+
+  public String text() throws JsonProcessingException {
+    return BEGIN
+        + Base64.getUrlEncoder()
+            .withoutPadding()
+            .encodeToString(Cbor.json().writeValueAsBytes(this));
+  }
+
+  /** Whether an argument is an invitation or a part of one. */
+  public static boolean isOne(String word) {
+    return word.strip().startsWith(BEGIN);
+  }
+
+  public static InvitationLine parse(String line) throws RefusedException {
+    String text = line.strip();
+    try {
+      if (text.startsWith(BEGIN))
+        return Cbor.json()
+            .readValue(
+                Base64.getUrlDecoder().decode(text.substring(BEGIN.length())),
+                InvitationLine.class);
+    } catch (IOException | IllegalArgumentException | NullPointerException e) {
+      // Part of the line is probably missing.
+    }
+    throw new RefusedException(
+        Refusal.of(RefusalCode.BAD_INPUT, "this invitation is incomplete")
+            .attempted("join a group")
+            .found("%d characters".formatted(text.getBytes(StandardCharsets.UTF_8).length))
+            .next("copy the whole line that 'backstay host invite' printed on the first host"));
+  }
+
+  /** Omits the secret, so this may be logged. */
+  @Override
+  public String toString() {
+    return "invitation for %s at %s".formatted(host, at);
+  }
+}

@@ -1,0 +1,37 @@
+package io.backstay.host.join;
+
+import io.backstay.model.Names;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * A host's request to join. The host may repeat it.
+ *
+ * @param serving whether the host's servers are running. If so, the first host connects to them and
+ *     adds them to the catalog
+ */
+public record JoinRequest(
+    String host, String secret, SortedMap<String, Server> servers, boolean serving) {
+  public JoinRequest {
+    Names.requireNew("host", host);
+    servers = new TreeMap<>(servers);
+    servers.keySet().forEach(name -> Names.requireNew("server", name));
+  }
+
+  /**
+   * @param request PKCS#10 request, in base64
+   * @param port port on which the server listens for other servers
+   * @param metricsPort metrics port, on loopback
+   */
+  public record Server(String request, int port, int metricsPort) {}
+
+  public JoinRequest whileServing() {
+    return new JoinRequest(host, secret, servers, true);
+  }
+
+  /** Omits the secret, so this may be logged. */
+  @Override
+  public String toString() {
+    return "%s asks for %s".formatted(host, servers.keySet());
+  }
+}

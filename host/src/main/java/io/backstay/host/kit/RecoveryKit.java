@@ -1,0 +1,238 @@
+package io.backstay.host.kit;
+
+import io.backstay.device.FileDirectory;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.server.CatalogCopy;
+import io.backstay.wire.Cbor;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.GeneralSecurityException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import java.util.zip.ZipOutputStream;
+import javax.crypto.AEADBadTagException;
+import javax.crypto.Cipher;
+import javax.crypto.spec.GCMParameterSpec;
+import javax.crypto.spec.SecretKeySpec;
+
+/**
+ * The files that are needed to use the data of a group: its certificate authority, certificates and
+ * configuration, and the operator's copy of the catalog.
+ *
+ * <pre>
+ *  off  size  field
+ *    0     8  "BKKIT 2\n"
+ *    8    16  salt of the {@link KitKey}
+ *   24    12  nonce
+ *   36     n  AES-256-GCM of a ZIP archive, whose entry "made" holds the time; the first 36
+ *             bytes are authenticated, too
+ * </pre>
+ *
+ * @param made when the files were read
+ * @param files by path relative to the group's directory
+ */
+public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
+  private static final byte[] MAGIC = "BKKIT 2\n".getBytes(StandardCharsets.US_ASCII);
+  private static final int NONCE_BYTES = 12;
+  private static final int HEADER_BYTES = MAGIC.length + KitKey.SALT_BYTES + NONCE_BYTES;
+  private static final List<String> KEPT =
+      List.of("group.json", "ca", "certs", "configs", "operator", "notify.json");
+  private static final String MADE = "made";
+
+  private static final String DAMAGED = ".damaged";
+
+  /** Ignored when comparing kits: this file changes constantly, and every server has a copy. */
+  private static final String CATALOG_COPY = "operator/catalog-copy";
+
+  /** Creates a kit from the files in a group's directory. */
+  public static RecoveryKit of(Path group, Instant now) throws IOException {
+    SortedMap<String, byte[]> files = new TreeMap<>();
+    for (String name : KEPT) {
+      if (!Files.exists(group.resolve(name))) continue;
+      // The server user can create links in the shared directory, and can even replace its
+      // subdirectories with links.
+      boolean isShared = name.equals(KeptFile.SHARED);
+      try (Stream<Path> all = Files.walk(group.resolve(name), isShared ? 1 : Integer.MAX_VALUE)) {
+        for (Path file : all.filter(RecoveryKit::isKept).toList())
+          if (!isShared || !Files.isSymbolicLink(file))
+            files.put(group.relativize(file).toString(), KeptFile.read(file));
+      }
+    }
+    return new RecoveryKit(now, files);
+  }
+
+  private static boolean isKept(Path file) {
+    String name = file.getFileName().toString();
+    return Files.isRegularFile(file) && !name.contains(".tmp") && !name.endsWith(DAMAGED);
+  }
+
+  /** The id of the group. */
+  public String group() throws IOException {
+    return Cbor.json().readTree(files.get("group.json")).path("group").asText();
+  }
+
+  /** The catalog's records at the time the kit was created. Their revision is the kit's version. */
+  public Optional<CatalogCopy> catalog() {
+    return Optional.ofNullable(files.get(CATALOG_COPY))
+        .flatMap(file -> CatalogCopy.read(file, "a recovery kit"));
+  }
+
+  /** Whether both kits have the same files, apart from the copy of the catalog. */
+  public boolean isSameAs(RecoveryKit other) {
+    SortedMap<String, byte[]> own = new TreeMap<>(files);
+    SortedMap<String, byte[]> elements = new TreeMap<>(other.files);
+    own.remove(CATALOG_COPY);
+    elements.remove(CATALOG_COPY);
+    return own.keySet().equals(elements.keySet())
+        && own.entrySet().stream()
+            .allMatch(file -> Arrays.equals(file.getValue(), elements.get(file.getKey())));
+  }
+
+  public byte[] encrypted(KitKey key, RandomGenerator random) throws IOException {
+    byte[] nonce = new byte[NONCE_BYTES];
+    random.nextBytes(nonce);
+    byte[] header = ByteBuffer.allocate(HEADER_BYTES).put(MAGIC).put(key.salt()).put(nonce).array();
+    ByteArrayOutputStream zipped = new ByteArrayOutputStream();
+    try (ZipOutputStream zip = new ZipOutputStream(zipped)) {
+      put(zip, MADE, made.toString().getBytes(StandardCharsets.US_ASCII));
+      for (var file : files.entrySet()) put(zip, file.getKey(), file.getValue());
+    }
+    try {
+      byte[] secret = cipher(Cipher.ENCRYPT_MODE, header, key).doFinal(zipped.toByteArray());
+      return ByteBuffer.allocate(header.length + secret.length).put(header).put(secret).array();
+    } catch (GeneralSecurityException e) {
+      throw new IOException("the kit could not be encrypted", e);
+    }
+  }
+
+  private static void put(ZipOutputStream zip, String name, byte[] content) throws IOException {
+    zip.putNextEntry(new ZipEntry(name));
+    zip.write(content);
+  }
+
+  /**
+   * Derives the key of a kit from its passphrase.
+   *
+   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code not-authorised} if it
+   *     has no passphrase
+   */
+  public static KitKey key(byte[] file, char[] passphrase) throws RefusedException {
+    byte[] salt = Arrays.copyOfRange(header(file), MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
+    if (!KitKey.hasNoPassphrase(salt)) return KitKey.of(passphrase, salt);
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "this recovery kit has no passphrase")
+            .attempted("read a recovery kit")
+            .found("the kit can be decrypted only with recovery-kit.key from the group's directory")
+            .next("restore the group's directory from a backup of the host"));
+  }
+
+  /** Whether the kit was encrypted with this key. Works even if only the header is intact. */
+  public static boolean isOf(KitKey key, byte[] file) {
+    return file.length >= HEADER_BYTES
+        && Arrays.equals(
+            key.salt(), 0, KitKey.SALT_BYTES, file, MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
+  }
+
+  /**
+   * @throws RefusedException {@code corrupt} if the file is not a kit, {@code not-authorised} if
+   *     the key is wrong
+   */
+  public static RecoveryKit decrypted(byte[] file, KitKey key)
+      throws RefusedException, IOException {
+    SortedMap<String, byte[]> files = new TreeMap<>();
+    try (ZipInputStream zip = new ZipInputStream(new ByteArrayInputStream(open(file, key)))) {
+      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry())
+        files.put(entry.getName(), zip.readAllBytes());
+    }
+    byte[] made = files.remove(MADE);
+    return new RecoveryKit(Instant.parse(new String(made, StandardCharsets.US_ASCII)), files);
+  }
+
+  private static byte[] open(byte[] file, KitKey key) throws RefusedException, IOException {
+    try {
+      return cipher(Cipher.DECRYPT_MODE, header(file), key)
+          .doFinal(file, HEADER_BYTES, file.length - HEADER_BYTES);
+    } catch (AEADBadTagException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.NOT_AUTHORISED, "wrong passphrase, or the file is damaged")
+              .attempted("read a recovery kit")
+              .next("try another passphrase or another copy of the file"));
+    } catch (GeneralSecurityException e) {
+      throw new IOException("the kit could not be decrypted", e);
+    }
+  }
+
+  private static byte[] header(byte[] file) throws RefusedException {
+    byte[] header = Arrays.copyOf(file, HEADER_BYTES);
+    if (file.length > HEADER_BYTES && Arrays.equals(header, 0, 8, MAGIC, 0, 8)) return header;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.CORRUPT, "this is not a recovery kit")
+            .attempted("read a recovery kit")
+            .next("specify a file created by 'backstay kit write'"));
+  }
+
+  private static Cipher cipher(int mode, byte[] header, KitKey key)
+      throws GeneralSecurityException {
+    byte[] nonce = Arrays.copyOfRange(header, HEADER_BYTES - NONCE_BYTES, HEADER_BYTES);
+    Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding");
+    cipher.init(mode, new SecretKeySpec(key.secret(), "AES"), new GCMParameterSpec(128, nonce));
+    cipher.updateAAD(header);
+    return cipher;
+  }
+
+  /**
+   * Restores missing or damaged files in a group's directory.
+   *
+   * @return the names of the restored files
+   */
+  public List<String> restore(Path group) throws IOException {
+    return restore(
+        group,
+        files.keySet().stream().filter(name -> !KeptFile.isWhole(group.resolve(name))).toList());
+  }
+
+  /**
+   * Writes these files. Existing files that differ from the kit's are renamed to NAME.damaged.
+   *
+   * @return the names of the files that were written
+   */
+  public List<String> restore(Path group, Collection<String> names) throws IOException {
+    List<String> restored = new ArrayList<>();
+    for (String name : names)
+      if (files.containsKey(name) && restore(group, name)) restored.add(name);
+    return restored;
+  }
+
+  private boolean restore(Path group, String name) throws IOException {
+    Path file = group.resolve(name).normalize();
+    if (!file.startsWith(group))
+      throw new IOException("the kit contains a path outside the group's directory: " + name);
+    boolean isThere = Files.exists(file);
+    if (isThere && Arrays.equals(Files.readAllBytes(file), files.get(name))) return false;
+    if (isThere)
+      Files.move(
+          file,
+          file.resolveSibling(file.getFileName() + DAMAGED),
+          StandardCopyOption.REPLACE_EXISTING);
+    FileDirectory.at(file.getParent()).publish(file.getFileName().toString(), files.get(name));
+    return true;
+  }
+}

@@ -1,0 +1,2 @@
+/** Keys and configuration of a group in one encrypted file (rule P15). */
+package io.backstay.host.kit;

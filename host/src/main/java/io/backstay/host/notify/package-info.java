@@ -1,0 +1,2 @@
+/** Sends notifications about findings (rule P16). */
+package io.backstay.host.notify;

@@ -1,0 +1,46 @@
+package io.backstay.host.supervisor;
+
+import io.backstay.device.FileDirectory;
+import io.backstay.host.group.Layout;
+import io.backstay.seam.Directory;
+import io.backstay.space.SpaceReserve;
+import io.backstay.wire.DiskFacts;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps disk space free for programs that cannot reserve it themselves, mainly the Temporal server:
+ * if its database cannot be written, no run can delete anything. The supervisor holds a reserve
+ * file and shrinks it as the disk fills.
+ */
+final class SharedRoom {
+  /** Twice the maximum size of the Temporal database's journal. */
+  private static final long FREE_BYTES_MIN = 8L << 20;
+
+  private static final Logger LOG = LoggerFactory.getLogger(SharedRoom.class);
+
+  private final Directory directory;
+  private final SpaceReserve reserve;
+
+  private SharedRoom(Directory directory, SpaceReserve reserve) {
+    this.directory = directory;
+    this.reserve = reserve;
+  }
+
+  static SharedRoom on(Layout layout) throws IOException {
+    Directory directory = FileDirectory.at(layout.temporal());
+    return new SharedRoom(directory, SpaceReserve.open(directory, SpaceReserve.BYTES_MAX));
+  }
+
+  /** Resizes the reserve. Call it several times a second, to react before the disk is full. */
+  void look() {
+    try {
+      long least = Math.min(FREE_BYTES_MIN, DiskFacts.freeBytesMin(directory.totalBytes()));
+      while (directory.usableBytes() < least && reserve.giveUpPiece(0)) {}
+      reserve.takeBack();
+    } catch (IOException e) {
+      LOG.debug("{}: {}", directory.description(), e.getMessage());
+    }
+  }
+}

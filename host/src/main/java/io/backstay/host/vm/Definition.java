@@ -1,0 +1,311 @@
+package io.backstay.host.vm;
+
+import io.backstay.host.group.OwnDirectory;
+import io.backstay.model.RefusedException;
+import io.backstay.nbd.NbdClient;
+import io.backstay.seam.BlockDevice;
+import java.io.IOException;
+import java.io.StringWriter;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import javax.xml.transform.OutputKeys;
+import javax.xml.transform.Transformer;
+import javax.xml.transform.TransformerException;
+import javax.xml.transform.TransformerFactory;
+import javax.xml.transform.dom.DOMSource;
+import javax.xml.transform.stream.StreamResult;
+import org.w3c.dom.Document;
+import org.w3c.dom.Element;
+
+/**
+ * The definition of a virtual machine, in libvirt's XML format. It is backed up like an additional
+ * disk of the VM (rule V8). That disk contains the XML, padded with zeroes to a fixed size.
+ */
+record Definition(String xml) {
+  /** Used in place of a disk's target name. */
+  static final String TARGET = "definition";
+
+  static final int SIZE_BYTES = 1 << 18;
+
+  private static final String RECONNECT_SECONDS = "600";
+
+  /** Elements that VMs cannot share, such as host devices and host directories. */
+  private static final List<String> ORIGINALS = List.of("nvram", "genid", "hostdev", "filesystem");
+
+  /** The child elements of a disk that say where its data is and how to read it. */
+  private static final List<String> SOURCE =
+      List.of("source", "backingStore", "mirror", "auth", "encryption");
+
+  /** The child elements of a disk that could conflict with devices in another definition. */
+  private static final List<String> POSITION = List.of("address", "boot", "alias");
+
+  static Definition read(byte[] disk) {
+    int end = 0;
+    while (end < disk.length && disk[end] != 0) end++;
+    return new Definition(new String(disk, 0, end, StandardCharsets.UTF_8));
+  }
+
+  /**
+   * The definition of a copy that can run alongside the original: it has a different name and
+   * identity, its network links are down, and it has only these disks.
+   *
+   * @param disks the new disks, keyed by target
+   */
+  Definition copy(String name, Map<String, NewDisk> disks) throws IOException {
+    Element domain = VirtualMachine.root(xml);
+    VirtualMachine.first(domain, "name").orElseThrow().setTextContent(name);
+    remove(domain, "uuid");
+    useOnly(domain, disks);
+    for (Element link : VirtualMachine.elements(domain, "interface")) {
+      remove(link, "mac");
+      remove(link, "link");
+      child(link, "link").setAttribute("state", "down");
+    }
+    // The sockets and NVRAM belong to the original; libvirt creates new ones.
+    for (Element channel : VirtualMachine.elements(domain, "channel")) remove(channel, "source");
+    // Otherwise, both VMs would write to the same file.
+    for (String port : List.of("serial", "console", "parallel"))
+      for (Element element : VirtualMachine.elements(domain, port)) {
+        element.setAttribute("type", "pty");
+        remove(element, "source");
+      }
+    for (String one : ORIGINALS)
+      for (Element element : VirtualMachine.elements(domain, one))
+        element.getParentNode().removeChild(element);
+    for (Element entry : VirtualMachine.elements(domain, "entry"))
+      if (entry.getAttribute("name").equals("uuid")) entry.getParentNode().removeChild(entry);
+    for (Element display : VirtualMachine.elements(domain, "graphics")) {
+      display.removeAttribute("port");
+      display.setAttribute("autoport", "yes");
+    }
+    return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /**
+   * The definition of the original VM, changed to use the restored disks. Other drives keep their
+   * current configuration, because the files named in this older definition may since have become
+   * backing files or disks of another VM. For the same reason, if the VM no longer exists, the
+   * restored disks are its only writable disks.
+   *
+   * @param name the VM's name, which may have changed since the backup
+   * @param disks the restored disks, keyed by target
+   * @param present the current definition; empty if the VM does not exist on this host
+   */
+  Definition withDisks(String name, Map<String, NewDisk> disks, Optional<Definition> present)
+      throws IOException {
+    Element domain = VirtualMachine.root(xml);
+    VirtualMachine.first(domain, "name").orElseThrow().setTextContent(name);
+    if (present.isPresent()) {
+      keepOthers(domain, disks.keySet(), drives(VirtualMachine.root(present.get().xml)));
+      use(domain, disks);
+    } else useOnly(domain, disks);
+    return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  private static void keepOthers(
+      Element domain, Set<String> restored, Map<String, Element> present) {
+    Element devices = VirtualMachine.first(domain, "devices").orElseThrow();
+    Map<String, Element> former = drives(domain);
+    former.forEach((target, disk) -> {
+      if (restored.contains(target)) return;
+      if (present.containsKey(target))
+        devices.replaceChild(inPlaceOf(disk, present.get(target)), disk);
+      else devices.removeChild(disk);
+    });
+    present.forEach((target, disk) -> {
+      if (!former.containsKey(target)) devices.appendChild(withoutPosition(devices, disk));
+    });
+  }
+
+  /**
+   * Returns this definition with exactly the drives that {@code other} has. By default, attaching
+   * or detaching a disk while the VM is running does not change the stored definition.
+   */
+  Definition withTargetsOf(Definition other) throws IOException {
+    Element domain = VirtualMachine.root(xml);
+    Map<String, Element> own = drives(domain);
+    Map<String, Element> wanted = drives(VirtualMachine.root(other.xml));
+    if (own.keySet().equals(wanted.keySet())) return this;
+    Element devices = VirtualMachine.first(domain, "devices").orElseThrow();
+    own.forEach((target, disk) -> {
+      if (!wanted.containsKey(target)) devices.removeChild(disk);
+    });
+    wanted.forEach((target, disk) -> {
+      if (!own.containsKey(target)) devices.appendChild(withoutPosition(devices, disk));
+    });
+    return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /** Copies a drive into the XML document of {@code neighbour}; libvirt chooses its position. */
+  private static Element withoutPosition(Element neighbour, Element disk) {
+    Element copy = (Element) neighbour.getOwnerDocument().importNode(disk, true);
+    for (String part : POSITION) remove(copy, part);
+    return copy;
+  }
+
+  /** A copy of a drive, at the bus address and boot position of {@code former}. */
+  private static Element inPlaceOf(Element former, Element disk) {
+    Element copy = withoutPosition(former, disk);
+    remove(copy, "target");
+    copy.appendChild(VirtualMachine.first(former, "target").orElseThrow());
+    for (String part : POSITION) VirtualMachine.first(former, part).ifPresent(copy::appendChild);
+    return copy;
+  }
+
+  private static Map<String, Element> drives(Element domain) {
+    Map<String, Element> drives = new LinkedHashMap<>();
+    for (Element devices : VirtualMachine.first(domain, "devices").stream().toList())
+      for (Element disk : VirtualMachine.elements(devices, "disk")) drives.put(target(disk), disk);
+    return drives;
+  }
+
+  private static void useOnly(Element domain, Map<String, NewDisk> disks) {
+    drives(domain)
+        .forEach((target, disk) -> {
+          if (!disks.containsKey(target) && VirtualMachine.isWritable(disk))
+            disk.getParentNode().removeChild(disk);
+        });
+    use(domain, disks);
+  }
+
+  /** Adds any disk that the definition lacks; libvirt derives its bus from the target name. */
+  private static void use(Element domain, Map<String, NewDisk> disks) {
+    Map<String, Element> drives = drives(domain);
+    disks.forEach((target, value) -> {
+      Element disk = drives.get(target);
+      if (disk == null) {
+        disk = child(VirtualMachine.first(domain, "devices").orElseThrow(), "disk");
+        child(disk, "target").setAttribute("dev", target);
+      }
+      use(disk, value);
+    });
+  }
+
+  private static String target(Element disk) {
+    return VirtualMachine.first(disk, "target").map(node -> node.getAttribute("dev")).orElse("");
+  }
+
+  /**
+   * @param file a raw image, or a qcow2 overlay on top of an export
+   * @param export address of a point exported by an archive on this host; empty if the file holds
+   *     all the data
+   */
+  record NewDisk(Path file, Optional<URI> export) {
+    /** Creates an overlay that stores the new VM's writes and reads other data from the export. */
+    static NewDisk onTop(Libvirt libvirt, URI export, Path file)
+        throws RefusedException, IOException {
+      OwnDirectory.require(file.getParent()); // qemu-img follows links (rule U5)
+      if (Files.exists(file)) throw new FileAlreadyExistsException(file.toString());
+      String below = export.toString();
+      libvirt.run(
+          "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", below, file.toString());
+      return new NewDisk(file, Optional.of(export));
+    }
+  }
+
+  private static void use(Element disk, NewDisk newDisk) {
+    disk.setAttribute("type", "file");
+    disk.setAttribute("device", "disk");
+    for (String old : SOURCE) remove(disk, old);
+    VirtualMachine.first(disk, "driver")
+        .orElseGet(() -> child(disk, "driver"))
+        .setAttribute("type", newDisk.export().isPresent() ? "qcow2" : "raw");
+    child(disk, "source").setAttribute("file", newDisk.file().toString());
+    if (newDisk.export().isEmpty()) return;
+    Element below = child(disk, "backingStore");
+    below.setAttribute("type", "network");
+    child(below, "format").setAttribute("type", "raw");
+    Element source = child(below, "source");
+    source.setAttribute("protocol", "nbd");
+    source.setAttribute("name", newDisk.export().get().getPath().substring(1));
+    Element host = child(source, "host");
+    host.setAttribute("transport", "unix");
+    host.setAttribute(
+        "socket", NbdClient.address(newDisk.export().get().toString()).getPath().toString());
+    // If the archive restarts, the guest waits for it and sees no error.
+    child(source, "reconnect").setAttribute("delay", RECONNECT_SECONDS);
+    child(below, "backingStore");
+  }
+
+  private static Element child(Element parent, String name) {
+    Element child = parent.getOwnerDocument().createElement(name);
+    parent.appendChild(child);
+    return child;
+  }
+
+  private static void remove(Element parent, String name) {
+    VirtualMachine.first(parent, name).ifPresent(parent::removeChild);
+  }
+
+  private static String text(Document document) throws IOException {
+    try {
+      Transformer writer = TransformerFactory.newInstance().newTransformer();
+      writer.setOutputProperty(OutputKeys.OMIT_XML_DECLARATION, "yes");
+      StringWriter text = new StringWriter();
+      writer.transform(new DOMSource(document), new StreamResult(text));
+      return text.toString();
+    } catch (TransformerException e) {
+      throw new IOException("could not write the VM definition", e);
+    }
+  }
+
+  /**
+   * @throws IOException if the definition is too long
+   */
+  BlockDevice disk() throws IOException {
+    byte[] text = xml.getBytes(StandardCharsets.UTF_8);
+    if (text.length > SIZE_BYTES)
+      throw new IOException(
+          "the VM definition is %d bytes long; the limit is %d".formatted(text.length, SIZE_BYTES));
+    return new Disk(ByteBuffer.wrap(Arrays.copyOf(text, SIZE_BYTES)));
+  }
+
+  private record Disk(ByteBuffer bytes) implements BlockDevice {
+    @Override
+    public long sizeBytes() {
+      return bytes.capacity();
+    }
+
+    @Override
+    public int alignmentBytes() {
+      return 1;
+    }
+
+    @Override
+    public void read(long offset, ByteBuffer into) {
+      requireRange(offset, into);
+      into.put(bytes.slice((int) offset, into.remaining()));
+    }
+
+    @Override
+    public long nextData(long offset) {
+      return offset;
+    }
+
+    @Override
+    public void write(long offset, ByteBuffer from) {
+      throw new IllegalStateException("a definition is read-only");
+    }
+
+    @Override
+    public void zero(long offset, long lengthBytes) {
+      throw new IllegalStateException("a definition is read-only");
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void close() {}
+  }
+}

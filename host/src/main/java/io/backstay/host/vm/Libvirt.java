@@ -1,0 +1,273 @@
+package io.backstay.host.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import io.backstay.device.Tools;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.UnusablePathException;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Calls libvirt through {@code virsh}, because its Java library does not support backups. It
+ * therefore connects to the libvirt instance that this user's {@code virsh} would use.
+ */
+public final class Libvirt {
+  public static final String PROGRAM = "virsh";
+
+  /** The Debian package that provides virsh. */
+  public static final String PACKAGE = "libvirt-clients";
+
+  private static final String NEXT = "=====";
+
+  private static final Pattern NUMBER = Pattern.compile("\\d+");
+  private static final Pattern VERSION = Pattern.compile("QEMU (\\d+)\\.");
+
+  /** VIR_DOMAIN_SHUTOFF_SHUTDOWN, with its leading spaces. */
+  private static final String SHUT_DOWN = "  state.reason=1";
+
+  private static final QemuCommand KEY_FILE =
+      new QemuCommand("qom-get", Map.of("path", "/objects/masterKey0", "property", "file"));
+
+  private final Tools tools;
+
+  public Libvirt(Tools tools) {
+    this.tools = tools;
+  }
+
+  Tools tools() {
+    return tools;
+  }
+
+  List<VirtualMachine> machines() throws IOException {
+    List<VirtualMachine> machines = new ArrayList<>();
+    for (String uuid : uuids()) machine(uuid).ifPresent(machines::add);
+    return machines;
+  }
+
+  /** Empty if the host has no such VM. */
+  Optional<VirtualMachine> machine(String uuid) throws IOException {
+    return ifThere(uuid, () -> VirtualMachine.parse(virsh("dumpxml", uuid)));
+  }
+
+  /**
+   * Everything a backup needs to know about a VM, fetched in one call.
+   *
+   * @param definition the definition for the VM's next start, but with its current disks
+   */
+  record Described(VirtualMachine machine, Definition definition) {}
+
+  /** Empty if the host has no such VM. */
+  Optional<Described> describe(String uuid) throws IOException {
+    String line =
+        "dumpxml %1$s;echo %2$s;dumpxml %1$s --inactive --security-info".formatted(uuid, NEXT);
+    return ifThere(
+        uuid,
+        () -> {
+          String[] said = virsh(line).split("\\R" + NEXT + "\\R");
+          if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
+          Definition next = new Definition(said[1].strip());
+          return new Described(
+              VirtualMachine.parse(said[0]), next.withTargetsOf(new Definition(said[0])));
+        });
+  }
+
+  private interface Question<T> {
+    T ask() throws IOException;
+  }
+
+  /** Each {@code virsh} call is slow, so check whether the VM exists only after a failure. */
+  private <T> Optional<T> ifThere(String uuid, Question<T> question) throws IOException {
+    try {
+      return Optional.of(question.ask());
+    } catch (IOException e) {
+      if (uuids().contains(uuid)) throw e;
+      return Optional.empty();
+    }
+  }
+
+  private List<String> uuids() throws IOException {
+    return virsh("list", "--all", "--uuid").lines().filter(uuid -> !uuid.isBlank()).toList();
+  }
+
+  /**
+   * The size of a disk in bytes, as the guest sees it. Each disk is queried separately, because
+   * {@code domblkinfo --all} fails if any file is missing, even an old installation CD.
+   *
+   * @return empty if the host has no such VM, or the VM has no such disk
+   * @throws UnusablePathException if libvirt responds but cannot open the disk
+   */
+  Optional<Long> size(VmDisk disk) throws IOException {
+    String said;
+    try {
+      said = virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      Optional<VirtualMachine> machine = machine(disk.uuid());
+      if (machine.flatMap(virtualMachine -> virtualMachine.disk(disk.target())).isEmpty())
+        return Optional.empty();
+      said = sizeAgain(machine.get(), disk);
+    }
+    Matcher capacity = NUMBER.matcher(said);
+    if (!capacity.find()) throw new IOException("virsh did not report the size of " + disk.path());
+    return Optional.of(Long.parseLong(capacity.group()));
+  }
+
+  /** Retries once, because the first attempt may have failed while libvirt was restarting. */
+  private String sizeAgain(VirtualMachine machine, VmDisk disk) throws IOException {
+    try {
+      return virsh("domblkinfo", disk.uuid(), disk.target());
+    } catch (IOException e) {
+      if (machine(disk.uuid()).isEmpty()) throw e;
+      throw new UnusablePathException(
+          "libvirt cannot open disk %s of VM %s: %s"
+              .formatted(disk.target(), machine.name(), e.getMessage()),
+          e);
+    }
+  }
+
+  /**
+   * The passphrase of an encrypted disk, in Base64.
+   *
+   * @throws CannotFreezeException if the secret is private or has no value
+   */
+  String passphrase(VirtualMachine machine, String secret) throws IOException {
+    try {
+      return virsh("secret-get-value", secret);
+    } catch (IOException e) {
+      if (machine(machine.uuid()).isEmpty()) throw e;
+      throw new CannotFreezeException(
+          "libvirt will not reveal the secret for an encrypted disk of VM %s: %s"
+              .formatted(machine.name(), e.getMessage()),
+          "start the VM so that its QEMU can read the disk, or define the secret with"
+              + " private='no'");
+    }
+  }
+
+  int qemuVersion() throws IOException {
+    Matcher version = VERSION.matcher(virsh("version"));
+    if (!version.find()) throw new IOException("libvirt did not report its QEMU version");
+    return Integer.parseInt(version.group(1));
+  }
+
+  /**
+   * A running VM's private directory. It holds libvirt's key, and QEMU may create sockets in it.
+   */
+  Path directory(String uuid) throws IOException {
+    String key = qemu(uuid, KEY_FILE).getFirst().asText();
+    return Path.of(key).getParent();
+  }
+
+  record QemuCommand(String execute, Map<String, ?> arguments) {}
+
+  /**
+   * Sends all the commands to QEMU, even if one fails. Batching saves slow {@code virsh} calls.
+   *
+   * @return the response to each command
+   * @throws IOException with the first error
+   */
+  List<JsonNode> qemu(String uuid, QemuCommand... commands) throws IOException {
+    if (commands.length == 0) return List.of(); // virsh would wait for input
+    return answers(virsh(line(uuid, commands)), commands);
+  }
+
+  /**
+   * @param answers QEMU's responses to the commands, which were sent right after describing the VM
+   */
+  record Seen(VirtualMachine machine, List<JsonNode> answers) {}
+
+  /** Like {@link #qemu}, but also describes the VM in the same call. */
+  Seen see(String uuid, QemuCommand... commands) throws IOException {
+    String[] said =
+        virsh("dumpxml %s;echo %s;%s".formatted(uuid, NEXT, line(uuid, commands)))
+            .split("\\R" + NEXT + "\\R", 2);
+    if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
+    return new Seen(VirtualMachine.parse(said[0]), answers(said[1], commands));
+  }
+
+  private static String line(String uuid, QemuCommand... commands) throws IOException {
+    StringBuilder line = new StringBuilder();
+    for (QemuCommand command : commands)
+      line.append(
+          "qemu-monitor-command %s '%s';".formatted(uuid, Cbor.json().writeValueAsString(command)));
+    return line.toString();
+  }
+
+  private static List<JsonNode> answers(String said, QemuCommand... commands) throws IOException {
+    List<JsonNode> answers = new ArrayList<>();
+    try (MappingIterator<JsonNode> all = Cbor.json().readerFor(JsonNode.class).readValues(said)) {
+      while (all.hasNext()) answers.add(all.next());
+    }
+    for (int i = 0; i < commands.length; i++)
+      if (i >= answers.size() || !answers.get(i).has("return"))
+        throw new IOException(
+            "QEMU refuses %s: %s"
+                .formatted(
+                    commands[i].execute(),
+                    i < answers.size() ? answers.get(i).at("/error/desc").asText() : "no answer"));
+    return answers.stream().map(answer -> answer.path("return")).toList();
+  }
+
+  /** The definition for the VM's next start, including its display passwords. */
+  Definition definition(String uuid) throws IOException {
+    return new Definition(virsh("dumpxml", uuid, "--inactive", "--security-info"));
+  }
+
+  /** Whether the guest shut itself down rather than being killed. */
+  boolean wasShutDown(String uuid) throws IOException {
+    return virsh("domstats", "--state", uuid).lines().anyMatch(SHUT_DOWN::equals);
+  }
+
+  /** Whether the VM has saved memory, from which it resumes when started. */
+  boolean hasSavedMemory(String uuid) throws IOException {
+    return virsh("list", "--inactive", "--with-managed-save", "--uuid")
+        .lines()
+        .anyMatch(uuid::equals);
+  }
+
+  /** Creates a stopped virtual machine, or updates the one with the same UUID. */
+  void define(Definition definition) throws IOException {
+    Path file = Files.createTempFile("backstay-", ".xml");
+    try {
+      Files.writeString(file, definition.xml());
+      virsh("define", file.toString());
+    } finally {
+      Files.delete(file);
+    }
+  }
+
+  void start(String name) throws IOException {
+    virsh("start", name);
+  }
+
+  /** Undefines a VM that was never used. Its disks are kept. */
+  void undefine(String name) throws IOException {
+    virsh("undefine", name, "--nvram");
+  }
+
+  /** Copies a disk's data from its backing file into its own file while the VM is running. */
+  void pull(String name, String target) throws IOException {
+    virsh("blockpull", name, target, "--wait");
+  }
+
+  private String virsh(String... arguments) throws IOException {
+    return run(PROGRAM, arguments);
+  }
+
+  String run(String program, String... arguments) throws IOException {
+    try {
+      return tools.run(program, arguments);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while %s ran".formatted(program));
+    }
+  }
+}

@@ -1,0 +1,190 @@
+package io.backstay.host.vm;
+
+import io.backstay.host.hook.GuardProcess;
+import io.backstay.host.vm.VirtualMachine.Disk;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.Devices;
+import io.backstay.seam.FrozenDisk.Changes;
+import io.backstay.seam.FrozenDisk.Consistency;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The disks of a stopped virtual machine. They are read without a lock, so that the VM can be
+ * started at any time (rule V5). Starting the VM invalidates this view, and the backup then starts
+ * over on the running VM.
+ */
+final class StoppedDisks implements FrozenDisks {
+  private static final Logger LOG = LoggerFactory.getLogger(StoppedDisks.class);
+
+  /** A script that serves the disks until its input is closed, even if its parent is killed. */
+  private static final String GUARD =
+      """
+      trap '' HUP INT TERM
+      directory=$1 nbd=$2
+      end() { cat "$directory"/*.pid | xargs -r kill -KILL; rm -rf -- "$directory"; }
+      shift 2
+      while [ $# -gt 0 ]; do
+        if ! "$nbd" --fork --pid-file="$directory/$1.pid" --socket="$directory/$1" \
+            --object "secret,id=key,format=base64,file=$directory/$1.key" \
+            --persistent --shared=0 --read-only --export-name="$1" --image-opts "$2" 2>&1; then
+          end
+          exit 1
+        fi
+        shift 2
+      done
+      rm -f -- "$directory"/*.key
+      echo ready
+      timeout -s KILL 2d cat >/dev/null
+      end
+      """;
+
+  private final Libvirt libvirt;
+  private final Devices files;
+  private final VirtualMachine machine;
+  private final Path directory;
+  private final GuardProcess guard;
+  private final Map<String, ChangeStamp> before;
+  private final boolean wasShutDown;
+
+  private StoppedDisks(
+      Libvirt libvirt,
+      Devices files,
+      VirtualMachine machine,
+      Path directory,
+      GuardProcess guard,
+      Map<String, ChangeStamp> before,
+      boolean wasShutDown) {
+    this.libvirt = libvirt;
+    this.files = files;
+    this.machine = machine;
+    this.directory = directory;
+    this.guard = guard;
+    this.before = before;
+    this.wasShutDown = wasShutDown;
+  }
+
+  static StoppedDisks show(
+      Libvirt libvirt, Devices files, VirtualMachine machine, List<String> targets)
+      throws IOException {
+    Map<String, String> passphrases = new TreeMap<>();
+    Map<String, ChangeStamp> before = new TreeMap<>();
+    for (String target : targets) {
+      Disk disk = machine.disk(target).orElseThrow();
+      passphrases.put(target, examine(libvirt, machine, disk));
+      String source = disk.source().orElseThrow();
+      before.put(source, files.changeStamp(source));
+    }
+    boolean wasShutDown = libvirt.wasShutDown(machine.uuid());
+    Path directory = Files.createTempDirectory("backstay-vm-");
+    List<String> arguments =
+        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
+    for (String target : targets) {
+      Files.writeString(directory.resolve(target + ".key"), passphrases.get(target));
+      arguments.addAll(List.of(target, imageOptions(machine.disk(target).orElseThrow())));
+    }
+    GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
+    StoppedDisks disks =
+        new StoppedDisks(libvirt, files, machine, directory, guard, before, wasShutDown);
+    try {
+      disks.check();
+    } catch (IOException e) {
+      disks.end();
+      throw e;
+    }
+    LOG.info("reading {} of stopped VM {}", targets, machine.name());
+    return disks;
+  }
+
+  /**
+   * Checks that qemu-nbd can read a disk. Returns the passphrase in Base64, or empty if the disk is
+   * not encrypted.
+   *
+   * @throws CannotFreezeException if qemu-nbd could not read the bytes that the guest sees
+   */
+  static String examine(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
+    if (disk.obstacle().isPresent())
+      throw new CannotFreezeException(
+          "disk %s of VM %s cannot be read while the VM is off: %s"
+              .formatted(disk.target(), machine.name(), disk.obstacle().get()),
+          "start the VM: virsh start " + machine.name());
+    try {
+      libvirt.run(
+          "qemu-img",
+          "info",
+          "--force-share",
+          "--backing-chain",
+          "-f",
+          disk.format(),
+          disk.source().orElseThrow());
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new CannotFreezeException(
+          "QEMU cannot open disk %s of VM %s: %s"
+              .formatted(disk.target(), machine.name(), e.getMessage()),
+          "repair the disk or its backing file, or restore an earlier state with 'backstay vm"
+              + " restore'");
+    }
+    return disk.secret().isPresent() ? libvirt.passphrase(machine, disk.secret().get()) : "";
+  }
+
+  private static String imageOptions(Disk disk) {
+    String driver = disk.format();
+    if (disk.secret().isPresent())
+      driver = driver.equals("raw") ? "luks,key-secret=key" : driver + ",encrypt.key-secret=key";
+    return "driver=%s,force-share=on,file.filename=%s"
+        .formatted(driver, disk.source().orElseThrow().replace(",", ",,"));
+  }
+
+  @Override
+  public SocketAddress address(String target) {
+    return UnixDomainSocketAddress.of(directory.resolve(target));
+  }
+
+  @Override
+  public void check() throws IOException {
+    if (!libvirt.machine(machine.uuid()).equals(Optional.of(machine)))
+      throw new IOException(
+          "VM %s was started or changed in the meantime".formatted(machine.name()));
+    for (Map.Entry<String, ChangeStamp> one : before.entrySet())
+      if (!files.changeStamp(one.getKey()).equals(one.getValue()))
+        throw new IOException("%s was written meanwhile".formatted(one.getKey()));
+  }
+
+  /** Another host may write to a network file system without this host noticing. */
+  @Override
+  public Consistency consistency() {
+    if (!before.values().stream().allMatch(ChangeStamp::known)) return Consistency.MAY_BE_MIXED;
+    return wasShutDown ? Consistency.COMPLETE : Consistency.AS_AFTER_A_CRASH;
+  }
+
+  /** Writes from before the VM was stopped are no longer in any bitmap (rule V4). */
+  @Override
+  public Optional<Changes> since(String id, String target) {
+    return Optional.empty();
+  }
+
+  @Override
+  public void committed(String target) {}
+
+  @Override
+  public void abandoned(String target) {}
+
+  @Override
+  public void end() {
+    guard.end();
+  }
+}

@@ -1,0 +1,173 @@
+package io.backstay.host.vm;
+
+import io.backstay.device.Tools;
+import io.backstay.host.hook.Hooks;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.DeviceStack;
+import io.backstay.seam.Devices;
+import io.backstay.seam.FrozenDisk;
+import io.backstay.seam.Time;
+import io.backstay.seam.UnusablePathException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Files and devices of this host, and the disks of its virtual machines, which have paths such as
+ * {@code /vm:UUID/vda}. A disk of a VM is read-only, and can be read only through a point-in-time
+ * view.
+ */
+public final class VmDevices implements Devices {
+  private final Devices files;
+  private final Hooks hooks;
+  private final Libvirt libvirt;
+  private final Cuts cuts;
+
+  /**
+   * @param files handles all other paths
+   * @param tools programs on this host
+   * @param hooks commands to run before and after the backup moment
+   * @param owner identifies the server, and is the same for all of its processes; used in file
+   *     names
+   */
+  public VmDevices(Devices files, Tools tools, Hooks hooks, Time time, String owner) {
+    this.files = files;
+    this.hooks = hooks;
+    this.libvirt = new Libvirt(tools);
+    this.cuts = new Cuts(libvirt, files, hooks, time, owner);
+  }
+
+  private static void requireFile(String path) throws UnusablePathException {
+    if (VmDisk.at(path).isPresent())
+      throw new UnusablePathException(
+          path + " is a virtual machine disk and can be read only by a backup");
+  }
+
+  @Override
+  public DeviceFacts examine(String path) throws IOException {
+    Optional<VmDisk> disk = VmDisk.at(path);
+    if (disk.isEmpty()) return files.examine(path);
+    Optional<Long> bytes =
+        disk.get().isDefinition()
+            ? libvirt.machine(disk.get().uuid()).map(_ -> (long) Definition.SIZE_BYTES)
+            : libvirt.size(disk.get());
+    // Like a file, a VM disk can grow, and its volume grows with it.
+    return bytes.isEmpty()
+        ? DeviceFacts.absent(path)
+        : new DeviceFacts(path, DeviceFacts.Kind.FILE, bytes.get(), disk.get().identity(), false);
+  }
+
+  @Override
+  public Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
+    Optional<VmDisk> disk = VmDisk.at(path);
+    if (disk.isEmpty()) return files.freeze(path, together);
+    return Optional.of(cuts.freeze(disk.get(), disk.get().targetsIn(together)));
+  }
+
+  @Override
+  public Prepared prepare(String volume) throws IOException {
+    return hooks.run(hook -> hook.volume().equals(volume) && VmDisk.at(hook.device()).isEmpty());
+  }
+
+  @Override
+  public void forget(String volume) throws IOException {
+    hooks.remove(volume);
+  }
+
+  @Override
+  public Optional<BlockDevice> freeze(String path) throws IOException {
+    requireFile(path);
+    return files.freeze(path);
+  }
+
+  @Override
+  public ChangeStamp changeStamp(String path) throws IOException {
+    return VmDisk.at(path).isPresent() ? ChangeStamp.UNKNOWN : files.changeStamp(path);
+  }
+
+  @Override
+  public String deviceIdentity(String path) throws IOException {
+    Optional<VmDisk> disk = VmDisk.at(path);
+    return disk.isPresent() ? disk.get().identity() : files.deviceIdentity(path);
+  }
+
+  /** For a VM disk, returns the stack of its current file, so other writers avoid that file. */
+  @Override
+  public DeviceStack stack(String path) throws IOException {
+    Optional<VmDisk> disk = VmDisk.at(path);
+    if (disk.isEmpty()) return files.stack(path);
+    Optional<String> source =
+        libvirt
+            .machine(disk.get().uuid())
+            .flatMap(machine -> machine.disk(disk.get().target()))
+            .flatMap(VirtualMachine.Disk::source);
+    return source.isPresent()
+        ? files.stack(source.get())
+        : new DeviceStack(path, Set.of(path), Set.of());
+  }
+
+  @Override
+  public BlockDevice openReadOnly(String path) throws IOException {
+    requireFile(path);
+    return files.openReadOnly(path);
+  }
+
+  @Override
+  public BlockDevice openWritable(String path) throws IOException {
+    requireFile(path);
+    return files.openWritable(path);
+  }
+
+  @Override
+  public BlockDevice openAlone(String path, Caching caching) throws IOException {
+    requireFile(path);
+    return files.openAlone(path, caching);
+  }
+
+  @Override
+  public BlockDevice openAlone(String path, String identity, Caching caching) throws IOException {
+    requireFile(path);
+    return files.openAlone(path, identity, caching);
+  }
+
+  @Override
+  public BlockDevice create(String path, long sizeBytes) throws IOException {
+    requireFile(path);
+    return files.create(path, sizeBytes);
+  }
+
+  @Override
+  public boolean cloneAs(String from, String to) throws IOException {
+    requireFile(from);
+    return files.cloneAs(from, to);
+  }
+
+  @Override
+  public void rename(String from, String to) throws IOException {
+    files.rename(from, to);
+  }
+
+  @Override
+  public void delete(String path) throws IOException {
+    files.delete(path);
+  }
+
+  @Override
+  public long fileSystemBytes(String path) throws IOException {
+    return files.fileSystemBytes(path);
+  }
+
+  @Override
+  public long freeBytes(String path) throws IOException {
+    return files.freeBytes(path);
+  }
+
+  @Override
+  public ByteBuffer memory(int bytes) {
+    return files.memory(bytes);
+  }
+}

@@ -1,0 +1,56 @@
+package io.backstay.host.vm;
+
+import io.backstay.seam.Devices;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * A disk of a virtual machine. It is identified by the VM's UUID and its target name, because the
+ * file behind it changes with each snapshot (rule V6).
+ *
+ * @param target libvirt's name for the disk, such as "vda"
+ */
+record VmDisk(String uuid, String target) {
+  private static final Pattern PATH = Pattern.compile("/vm:([0-9a-f-]{36})/([\\w-]{1,32})");
+
+  VmDisk {
+    Objects.requireNonNull(uuid, "uuid");
+    Objects.requireNonNull(target, "target");
+  }
+
+  /** A pseudo path that stands in for a file path; no such file exists. */
+  String path() {
+    return "/vm:%s/%s".formatted(uuid, target);
+  }
+
+  /** Parses a pseudo path. Empty if it is the path of an ordinary file or device. */
+  static Optional<VmDisk> at(String path) {
+    Matcher disk = PATH.matcher(path);
+    return disk.matches()
+        ? Optional.of(new VmDisk(disk.group(1), disk.group(2)))
+        : Optional.empty();
+  }
+
+  /** The targets of this VM's disks among the given paths, in the same order. */
+  List<String> targetsIn(Collection<String> paths) {
+    return paths.stream()
+        .flatMap(path -> at(path).stream())
+        .filter(disk -> disk.uuid.equals(uuid))
+        .map(VmDisk::target)
+        .distinct()
+        .toList();
+  }
+
+  /** Whether this is the VM's definition, which is backed up like a disk (rule V8). */
+  boolean isDefinition() {
+    return target.equals(Definition.TARGET);
+  }
+
+  String identity() {
+    return "%s%s: %s".formatted(Devices.DISK_OF_VM, uuid, target);
+  }
+}

@@ -1,0 +1,69 @@
+package io.backstay.host.connection;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.ServerDirectory;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** No server starts empty while its files have merely been moved (rule P1). */
+class LostServersTest {
+  private static final GroupFile GROUP =
+      new GroupFile(
+          GroupFile.FORMAT,
+          "g",
+          "n0",
+          Instant.EPOCH,
+          new GroupFile.TemporalPlace("t:1", "", "n", false),
+          List.of(
+              new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
+              new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", ""),
+              new ServerRecord("a1", Role.ARCHIVE, "n0", "a1:1", "")));
+
+  @TempDir private Path directory;
+  private Layout layout;
+
+  @BeforeEach
+  void make() throws Exception {
+    layout = new Layout(directory);
+    layout.make();
+    for (ServerRecord server : GROUP.servers()) {
+      new ServerDirectory(layout, server.name()).claim();
+      Files.createDirectories(layout.serverDirectory(server.name()).resolve("archive/volumes/v"));
+    }
+  }
+
+  private void move(String from, String to) throws Exception {
+    Files.move(layout.serverDirectory(from), layout.serverDirectory(to));
+  }
+
+  @Test
+  void swappedDisksAreNotReplaced() throws Exception {
+    move("a0", "x");
+    move("a1", "a0");
+    move("x", "a1");
+    LostServers lost = LostServers.find(layout, GROUP);
+    assertThat(lost.names()).isEmpty();
+    assertThat(lost.missing().get("a0").isElsewhere()).isTrue();
+    assertThat(lost.missing().get("a1").isElsewhere()).isTrue();
+  }
+
+  @Test
+  void aCopyOfAnotherServerIsReplaced() throws Exception {
+    move("a1", "x");
+    Files.createDirectory(layout.serverDirectory("a1"));
+    Files.copy(
+        layout.serverDirectory("a0").resolve("identity"),
+        layout.serverDirectory("a1").resolve("identity"));
+    assertThat(LostServers.find(layout, GROUP).names()).containsExactly("a1");
+  }
+}

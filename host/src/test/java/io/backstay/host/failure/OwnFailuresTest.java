@@ -1,0 +1,103 @@
+package io.backstay.host.failure;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.client.status.SimulatedFailure;
+import io.backstay.model.Role;
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Devices;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Time;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.MemoryNetwork;
+import io.backstay.twin.MemoryWire;
+import io.backstay.wire.Channel;
+import io.backstay.wire.ChannelClosedException;
+import io.backstay.wire.Network;
+import io.backstay.wire.Peer;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Simulated failures of a server (rule P18). */
+class OwnFailuresTest {
+  private static final Instant T = Instant.parse("2026-11-21T03:00:00Z");
+  private final AtomicBoolean failing = new AtomicBoolean();
+
+  @Test
+  void aSimulatedFailureExpiresOnItsOwn(@TempDir Path directory) throws IOException {
+    SimulatedFailures failures = new SimulatedFailures(directory.resolve("failures"));
+    assertThat(failures.at(T)).isEmpty();
+    SimulatedFailure partition =
+        new SimulatedFailure(
+            SimulatedFailure.Kind.PARTITION, List.of("s0", "p0"), T, T.plusSeconds(60));
+    failures.begin(partition);
+
+    assertThat(failures.at(T.plusSeconds(59))).containsExactly(partition);
+    assertThat(failures.at(T.plusSeconds(60))).isEmpty();
+    assertThat(failures.at(T.minusSeconds(1))).as("the clock was put back").isEmpty();
+    failures.end();
+    assertThat(failures.at(T.plusSeconds(1))).isEmpty();
+  }
+
+  @Test
+  void onlyPathsBelowTheDirectoryFail() throws IOException {
+    MemoryDisk real = new MemoryDisk();
+    FailingDisk disk = new FailingDisk(Path.of("/srv/a0"), failing::get);
+    Directory directory = disk.over(real.directory("/srv/a0"));
+    AppendFile file = directory.child("archive").append("log");
+    Devices devices = disk.over(real.devices());
+    try (BlockDevice inside = devices.create("/srv/a0/data", 8192);
+        BlockDevice outside = devices.create("/srv/data", 8192)) {
+      failing.set(true);
+
+      assertThatThrownBy(() -> file.append(ByteBuffer.allocate(1)))
+          .isInstanceOf(IOException.class)
+          .hasMessageContaining("simulated)");
+      assertThatThrownBy(directory::list).isInstanceOf(IOException.class);
+      assertThatThrownBy(inside::flush).isInstanceOf(IOException.class);
+      outside.flush();
+
+      failing.set(false);
+      inside.flush();
+      file.append(ByteBuffer.allocate(1));
+      assertThat(file.sizeBytes()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void aMissingFileIsStillReportedAsMissing() {
+    Directory directory =
+        new FailingDisk(Path.of("/a0"), failing::get).over(new MemoryDisk().directory("/a0"));
+    assertThatThrownBy(() -> directory.read("nothing"))
+        .isInstanceOf(java.nio.file.NoSuchFileException.class);
+  }
+
+  @Test
+  void aPartitionClosesConnectionsAndAllowsNoNewOnes() throws IOException, InterruptedException {
+    MemoryWire wire = new MemoryWire(Time.system());
+    Network p0 = new MemoryNetwork(wire, new Peer("g", "p0", Role.PROXY));
+    CutNetwork s0 =
+        new CutNetwork(
+            new MemoryNetwork(wire, new Peer("g", "s0", Role.STORAGE)),
+            name -> failing.get() && name.equals("p0"));
+    try (Network.Listener listener = p0.listen("p0:1")) {
+      Channel channel = s0.connect(listener.address());
+      failing.set(true);
+      s0.look();
+
+      assertThatThrownBy(channel::receive).isInstanceOf(ChannelClosedException.class);
+      assertThatThrownBy(() -> s0.connect(listener.address())).isInstanceOf(ConnectException.class);
+      failing.set(false);
+      s0.connect(listener.address()).close();
+    }
+  }
+}

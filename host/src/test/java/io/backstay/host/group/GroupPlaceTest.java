@@ -1,0 +1,58 @@
+package io.backstay.host.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.Refusal;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A copy of a group would use the files of the original (rule P1). */
+class GroupPlaceTest {
+  @TempDir private Path parent;
+  private Layout made;
+  private Layout other;
+
+  @BeforeEach
+  void make() throws Exception {
+    made = new Layout(parent.resolve("made"));
+    other = new Layout(parent.resolve("other"));
+    made.make();
+    var temporal = new GroupFile.TemporalPlace("t:1", "", "n", true);
+    var catalog = new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", "");
+    new GroupFile(1, "g", "n0", Instant.EPOCH, temporal, List.of(catalog)).write(made);
+    Files.writeString(
+        made.config("c0"), "{\"directory\": \"%s\"}".formatted(made.serverDirectory("c0")));
+  }
+
+  @Test
+  void aGroupStartsWhereItWasCreated() throws IOException {
+    assertThat(GroupPlace.look(made)).isEmpty();
+    assertThat(GroupPlace.look(other)).as("no group yet").isEmpty();
+  }
+
+  @Test
+  void aCopyIsNotStarted() throws Exception {
+    other.make();
+    Files.copy(made.groupFile(), other.groupFile());
+    Files.copy(made.config("c0"), other.config("c0"));
+    assertThat(GroupPlace.look(other).map(Refusal::message).orElseThrow()).contains("is a copy of");
+  }
+
+  @Test
+  void aMovedGroupStartsUnderItsOldName() throws IOException {
+    Files.move(made.directory(), other.directory());
+    assertThat(GroupPlace.look(other).map(Refusal::next).orElseThrow().toString())
+        .contains("ln -s " + other.directory());
+    Files.createSymbolicLink(made.directory(), other.directory());
+    assertThat(GroupPlace.look(other)).isEmpty();
+    assertThat(GroupPlace.look(made)).isEmpty();
+  }
+}

@@ -1,0 +1,59 @@
+package io.backstay.host.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.device.Tools;
+import io.backstay.host.vm.Definition.NewDisk;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.CannotFreezeException;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Another user could create a link in place of a new file (rule U5). */
+class NewFilesTest {
+  @TempDir private Path parent;
+  private Path ours;
+  private Path open;
+
+  @BeforeEach
+  void make() throws IOException {
+    ours = Files.createDirectory(parent.resolve("ours"));
+    open = Files.createDirectory(parent.resolve("open"));
+    Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxrwx"));
+  }
+
+  private static Path directory(Path disk, Path images) throws IOException {
+    return RunningDisks.directory(Optional.of(disk.toString()), images);
+  }
+
+  @Test
+  void oldBlocksAreKeptBesideTheDiskOnlyWhereNobodyElseCanWrite() throws IOException {
+    assertThat(directory(ours.resolve("disk"), open)).isEqualTo(ours);
+    assertThat(directory(open.resolve("disk"), ours)).isEqualTo(ours);
+    assertThat(directory(Path.of("/dev/vg/disk"), ours)).isEqualTo(ours);
+  }
+
+  @Test
+  void theBackupIsRefusedWithoutASafeLocation() {
+    assertThatThrownBy(() -> directory(open.resolve("disk"), open))
+        .isInstanceOf(CannotFreezeException.class)
+        .hasMessageContaining("every user can write to " + open);
+  }
+
+  @Test
+  void aMachineThatStartsImmediatelyGetsNoDiskWhereOthersCanWrite() {
+    URI export = URI.create("nbd+unix:///vol0?socket=/run/a0.nbd");
+    Libvirt libvirt = new Libvirt(new Tools(System.getenv("PATH")));
+    assertThatThrownBy(() -> NewDisk.onTop(libvirt, export, open.resolve("new.qcow2")))
+        .isInstanceOf(RefusedException.class);
+    assertThat(open).isEmptyDirectory();
+  }
+}

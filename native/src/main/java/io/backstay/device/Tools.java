@@ -1,0 +1,139 @@
+package io.backstay.device;
+
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Runs system programs on behalf of commands. */
+public final class Tools {
+  /** Directories that are not in an ordinary user's PATH on Debian. */
+  private static final List<String> MORE = List.of("/usr/sbin", "/sbin");
+
+  /**
+   * The working directory of the programs. Our own working directory may be accessible only to
+   * root, and some programs run as another user.
+   */
+  private static final File ANYBODYS = new File("/");
+
+  private final List<Path> directories;
+
+  public Tools(String path) {
+    this.directories =
+        Stream.concat(Arrays.stream(path.split(":")), MORE.stream())
+            .filter(entry -> !entry.isBlank())
+            .map(Path::of)
+            .toList();
+  }
+
+  public boolean has(String name) {
+    return find(name).isPresent();
+  }
+
+  /** The full path of a program, if it is installed. */
+  public String path(String name) {
+    return find(name).orElse(Path.of(name)).toString();
+  }
+
+  /** The missing programs, separated by commas; empty if all are installed. */
+  public Optional<String> missing(Collection<String> names) {
+    List<String> missing = names.stream().filter(name -> !has(name)).toList();
+    return missing.isEmpty() ? Optional.empty() : Optional.of(String.join(", ", missing));
+  }
+
+  private Optional<Path> find(String name) {
+    return directories.stream()
+        .map(directory -> directory.resolve(name))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+
+  /**
+   * @throws RefusedException if any programs are missing; the message lists them
+   */
+  public void require(String debianPackage, String... names) throws RefusedException {
+    Optional<String> missing = missing(List.of(names));
+    if (missing.isEmpty()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.OTHER, "a required program is missing")
+            .attempted("find " + String.join(", ", names))
+            .found("not there: " + missing.get())
+            .next("install the program; on Debian and Ubuntu: apt install " + debianPackage));
+  }
+
+  /** Starts a program that runs until it is stopped. Its error output is discarded. */
+  public Process start(String name, String... arguments) throws IOException {
+    return new ProcessBuilder(line(name, arguments))
+        .directory(ANYBODYS)
+        .redirectError(ProcessBuilder.Redirect.DISCARD)
+        .start();
+  }
+
+  /** Runs a program to completion, and returns whether its exit code was 0. */
+  public boolean succeeds(String name, String... arguments)
+      throws IOException, InterruptedException {
+    try {
+      run(name, arguments);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  public String sha256(Path file) throws IOException, InterruptedException {
+    return sha256(List.of(file)).getFirst();
+  }
+
+  /**
+   * The SHA-256 checksums in hex, in the order of the files. Uses an external program, which is
+   * several times faster than a freshly started JVM.
+   */
+  public List<String> sha256(List<Path> files) throws IOException, InterruptedException {
+    String printed = run("sha256sum", files.stream().map(Path::toString).toArray(String[]::new));
+    return printed.lines().map(line -> line.split(" ")[0]).toList();
+  }
+
+  private List<String> line(String name, String... arguments) {
+    List<String> line = new ArrayList<>(List.of(path(name)));
+    line.addAll(List.of(arguments));
+    return line;
+  }
+
+  /**
+   * Runs a program to completion.
+   *
+   * @return its output on stdout
+   * @throws IOException if its exit code is not 0; the message contains its error output
+   */
+  public String run(String name, String... arguments) throws IOException, InterruptedException {
+    List<String> command = line(name, arguments);
+    Path errors = Files.createTempFile("backstay-", ".stderr");
+    try {
+      Process process =
+          new ProcessBuilder(command).directory(ANYBODYS).redirectError(errors.toFile()).start();
+      process.getOutputStream().close();
+      String printed =
+          new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+      int code = process.waitFor();
+      if (code == 0) return printed;
+      throw new IOException(
+          "%s ended with %d: %s"
+              .formatted(
+                  String.join(" ", command),
+                  code,
+                  (printed + System.lineSeparator() + Files.readString(errors)).strip()));
+    } finally {
+      Files.delete(errors);
+    }
+  }
+}

@@ -1,0 +1,196 @@
+package io.backstay.archive.diffs;
+
+import io.backstay.model.Cut;
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Guard;
+import io.backstay.wdiff.DiffSidecar;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.zip.CRC32C;
+
+/**
+ * Records the cuts of diffs that were deleted after being applied to an image (rule X3). If a proxy
+ * offers such a diff later, the archive can still tell whether the offer is a duplicate or a
+ * conflict. The file is {@code applied-cuts}, next to the diffs; integers are little-endian.
+ *
+ * <pre>
+ *   off  size  entry, 24 bytes, one after the other
+ *     0     4  CRC32C of bytes 4 .. 23
+ *     4     4  session
+ *     8     8  gid
+ *    16     8  {@link Cut#mark}
+ * </pre>
+ *
+ * <p>Invalid entries, caused by an interrupted write or by damage, are ignored. A missing entry is
+ * harmless, because diffs that are older than the image are not needed. For the same reason, the
+ * oldest entries may be removed when the file is too large.
+ *
+ * <p>Thread-safe.
+ */
+final class AppliedCuts {
+  static final String NAME = "applied-cuts";
+
+  static final int ENTRY_BYTES = 24;
+
+  /** Enough for more than two weeks with a cut every 5 s. */
+  private static final int ENTRIES_MAX = 300_000;
+
+  /** Number of cuts written per fsync. */
+  private static final int CUTS_AT_ONCE = 20_000;
+
+  /** The file is read in parts of this size, a multiple of both 4096 and the entry size. */
+  private static final int PART_BYTES = 2048 * ENTRY_BYTES;
+
+  private final Directory directory;
+  private final ChainMemory memory;
+  private final Guard lock = new Guard();
+
+  /** The gid range of each part of the file, computed on first use. */
+  private Optional<List<LongSummaryStatistics>> parts = Optional.empty();
+
+  AppliedCuts(Directory directory, ChainMemory memory) {
+    this.directory = directory;
+    this.memory = memory;
+  }
+
+  /** The mark of a cut. Empty if the cut is not known. */
+  OptionalLong mark(int session, long gid) throws IOException {
+    try (var _ = lock.hold()) {
+      if (parts.isEmpty()) parts = Optional.of(survey());
+      for (int number = parts.get().size() - 1; number >= 0; number--) {
+        LongSummaryStatistics gids = parts.get().get(number);
+        if (gid < gids.getMin() || gid > gids.getMax()) continue;
+        ByteBuffer in = part(number);
+        for (int at = in.limit() - ENTRY_BYTES; at >= 0; at -= ENTRY_BYTES) {
+          boolean found = in.getLong(at + 8) == gid && in.getInt(at + 4) == session;
+          if (found && in.getInt(at) == checksum(in, at))
+            return OptionalLong.of(in.getLong(at + 16));
+        }
+      }
+      return OptionalLong.empty();
+    }
+  }
+
+  /** Compares an offered diff with the applied cuts. Empty if the diff is not known (rule X2). */
+  Optional<DiffPresence> compare(DiffSidecar offered) throws IOException {
+    int session = offered.session().number();
+    OptionalLong begin = mark(session, offered.begin().gid());
+    OptionalLong end = mark(session, offered.end().gid());
+    if (begin.isPresent() && !offered.begin().hasMark(begin.getAsLong())
+        || end.isPresent() && !offered.end().hasMark(end.getAsLong()))
+      return Optional.of(
+          new DiffPresence.Conflict(
+              "gids %d to %d were already applied, but with different cuts"
+                  .formatted(offered.begin().gid(), offered.end().gid())));
+    return begin.isPresent() && end.isPresent()
+        ? Optional.of(new DiffPresence.Had("it was applied"))
+        : Optional.empty();
+  }
+
+  private List<LongSummaryStatistics> survey() throws IOException {
+    List<LongSummaryStatistics> found = new ArrayList<>();
+    long bytes = sizeBytes();
+    for (int number = 0; (long) number * PART_BYTES < bytes; number++) {
+      ByteBuffer in = part(number);
+      LongSummaryStatistics gids = new LongSummaryStatistics();
+      for (int at = 0; at < in.limit(); at += ENTRY_BYTES)
+        if (in.getInt(at) == checksum(in, at)) gids.accept(in.getLong(at + 8));
+      found.add(gids);
+    }
+    return found;
+  }
+
+  private long sizeBytes() throws IOException {
+    return directory.has(NAME) ? directory.sizeBytes(NAME) : 0;
+  }
+
+  private ByteBuffer part(int number) throws IOException {
+    byte[] bytes = memory.applied.get(new ChainMemory.Owned<>(this, number), () -> read(number));
+    return ByteBuffer.wrap(bytes)
+        .order(ByteOrder.LITTLE_ENDIAN)
+        .limit(bytes.length - bytes.length % ENTRY_BYTES);
+  }
+
+  private byte[] read(int number) throws IOException {
+    try (BlockDevice file = directory.openDevice(NAME)) {
+      long position = (long) number * PART_BYTES;
+      int bytes = Math.clamp(file.sizeBytes() - position, 0, PART_BYTES);
+      return bytes == 0 ? new byte[0] : memory.reads.read(file, position, bytes);
+    }
+  }
+
+  /** Records the cuts of diffs that are about to be deleted. Durable when this returns. */
+  void record(List<KeptDiff> diffs) throws IOException {
+    List<Cut> cuts = new ArrayList<>();
+    for (KeptDiff kept : diffs) {
+      if (cuts.isEmpty() || !cuts.getLast().equals(kept.begin())) cuts.add(kept.begin());
+      cuts.addAll(cutsOf(kept));
+      if (cuts.size() < CUTS_AT_ONCE) continue;
+      append(cuts);
+      cuts.clear();
+    }
+    append(cuts);
+  }
+
+  private List<Cut> cutsOf(KeptDiff kept) throws IOException {
+    try {
+      return kept.cuts() == 1 ? List.of(kept.end()) : kept.sidecar(directory).cuts();
+    } catch (DamagedDiffException e) {
+      return List.of(kept.end());
+    }
+  }
+
+  private void append(List<Cut> all) throws IOException {
+    if (all.isEmpty()) return;
+    try (var _ = lock.hold()) {
+      appendAlone(all);
+    }
+  }
+
+  private void appendAlone(List<Cut> all) throws IOException {
+    List<Cut> cuts = all.subList(Math.max(0, all.size() - ENTRIES_MAX), all.size());
+    parts = Optional.empty();
+    memory.forget(this);
+    shorten();
+    boolean isNew = !directory.has(NAME);
+    try (AppendFile file = directory.append(NAME)) {
+      // Remove any partial entry left by a crash, which would misalign all later entries.
+      long torn = file.sizeBytes() % ENTRY_BYTES;
+      if (torn > 0) file.truncate(file.sizeBytes() - torn);
+      ByteBuffer out =
+          ByteBuffer.allocate(cuts.size() * ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+      for (Cut cut : cuts) {
+        int at = out.position();
+        out.putInt(0).putInt(cut.session()).putLong(cut.gid()).putLong(cut.mark());
+        out.putInt(at, checksum(out, at));
+      }
+      file.append(out.flip());
+      file.sync();
+    }
+    if (isNew) directory.sync();
+  }
+
+  /** Removes the older half if there are too many entries. */
+  private void shorten() throws IOException {
+    if (sizeBytes() / ENTRY_BYTES <= ENTRIES_MAX) return;
+    byte[] bytes = directory.read(NAME);
+    int entries = bytes.length / ENTRY_BYTES;
+    byte[] newer = new byte[entries / 2 * ENTRY_BYTES];
+    System.arraycopy(bytes, (entries - entries / 2) * ENTRY_BYTES, newer, 0, newer.length);
+    directory.publish(NAME, newer);
+  }
+
+  private static int checksum(ByteBuffer bytes, int at) {
+    CRC32C crc = new CRC32C();
+    crc.update(bytes.slice(at + 4, ENTRY_BYTES - 4));
+    return (int) crc.getValue();
+  }
+}

@@ -1,0 +1,19 @@
+package io.backstay.archive.diffs;
+
+import io.backstay.seam.DamagedDataException;
+import java.io.IOException;
+
+/** Thrown when a wdiff's data does not match its checksums, or one of its files is missing. */
+public final class DamagedDiffException extends DamagedDataException {
+  private static final long serialVersionUID = 1L;
+
+  DamagedDiffException(KeptDiff kept, IOException found) {
+    super("the wdiff %s cannot be read: %s".formatted(kept.diff().fileName(), found.getMessage()));
+  }
+
+  DamagedDiffException(KeptDiff kept, long position, String found) {
+    super(
+        "the wdiff %s is damaged at byte %d: %s"
+            .formatted(kept.diff().fileName(), position, found));
+  }
+}

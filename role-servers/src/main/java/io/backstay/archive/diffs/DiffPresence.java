@@ -1,0 +1,21 @@
+package io.backstay.archive.diffs;
+
+/** The response to an offered diff: already stored, wanted, or in conflict (rule X2). */
+public sealed interface DiffPresence {
+  /** The archive does not have the diff. */
+  record Wanted() implements DiffPresence {}
+
+  /**
+   * The diff is already stored, on its own or as part of a merged or applied diff.
+   *
+   * @param how human-readable details
+   */
+  record Had(String how) implements DiffPresence {}
+
+  /**
+   * At this archive, the diff's gids already belong to another part of the log.
+   *
+   * @param how human-readable details
+   */
+  record Conflict(String how) implements DiffPresence {}
+}

@@ -1,0 +1,21 @@
+package io.backstay.archive.diffs;
+
+import java.io.IOException;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+
+/** Extents in ascending order, without overlaps. */
+interface ExtentStream {
+  Optional<Extent> next() throws IOException;
+
+  static ExtentStream of(List<Extent> sorted) {
+    Iterator<Extent> extents = sorted.iterator();
+    return () -> extents.hasNext() ? Optional.of(extents.next()) : Optional.empty();
+  }
+
+  /** These extents, with ranks shifted as if {@code diffs} diffs were prepended. */
+  default ExtentStream after(int diffs) {
+    return () -> next().map(extent -> extent.after(diffs));
+  }
+}

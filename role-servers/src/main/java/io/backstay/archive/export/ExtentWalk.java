@@ -1,0 +1,39 @@
+package io.backstay.archive.export;
+
+import io.backstay.nbd.Export.Extents;
+import java.io.IOException;
+
+/** Finds data and holes by repeatedly seeking to the next data extent. */
+final class ExtentWalk {
+  /** Holes smaller than this within written data are reported as data. */
+  private static final int WRITTEN_BYTES = 64 << 10;
+
+  /** Maximum range examined for one request. The client requests the rest separately. */
+  static final long RANGE_BYTES_MAX = 1L << 30;
+
+  private ExtentWalk() {}
+
+  private interface Map {
+    long nextData(long from, long to) throws IOException;
+  }
+
+  static void tell(PointReader point, long from, long to, Extents into) throws IOException {
+    tell(point::nextData, point.extentBytes(), from, to, into);
+  }
+
+  static void tell(WriteLayer layer, long from, long to, Extents into) throws IOException {
+    tell((at, _) -> layer.nextData(at), WRITTEN_BYTES, from, to, into);
+  }
+
+  private static void tell(Map map, int stepBytes, long from, long to, Extents into)
+      throws IOException {
+    long at = from;
+    while (at < to) {
+      long data = Math.clamp(map.nextData(at, to), at, to);
+      if (data > at) into.add(data - at, true, true);
+      long end = Math.min(to, (data / stepBytes + 1) * stepBytes);
+      if (end > data) into.add(end - data, false, false);
+      at = end;
+    }
+  }
+}

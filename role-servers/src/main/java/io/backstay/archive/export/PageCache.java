@@ -1,0 +1,200 @@
+package io.backstay.archive.export;
+
+import io.backstay.nbd.Errno;
+import io.backstay.nbd.Export;
+import io.backstay.nbd.Export.Answer;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.Guard;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Cache of recently read pages, shared by all exports of a process. A file system or database makes
+ * many small reads within a few pages, but the archive reads and verifies whole pages.
+ *
+ * <p><b>Hits and misses.</b> Cached pages are copied on the event loop. Other pages are read by the
+ * point's own threads ("crew"), and one read serves all requests that are waiting for the page.
+ *
+ * <p><b>Read-ahead.</b> A read counts as sequential if the previous page is cached, or if the page
+ * itself was read ahead. The next {@link #AHEAD} pages are then read, unless other requests are
+ * waiting for the crew.
+ *
+ * <p><b>Memory.</b> All frames are allocated before the first read, so that memory cannot run out
+ * later. If all are in use, the least recently used page is evicted. A frame is taken only when a
+ * thread is about to fill it, so the cache just needs more frames than threads.
+ */
+final class PageCache {
+  private static final Logger LOG = LoggerFactory.getLogger(PageCache.class);
+  private static final int PAGE_BYTES = PointReader.PAGE_BYTES;
+
+  /** Number of pages to read ahead (1 MiB). */
+  static final int AHEAD = 16;
+
+  private record Key(CachedPoint point, long number) {
+    Key plus(long pages) {
+      return new Key(point, number + pages);
+    }
+  }
+
+  /** Where to copy a page's data once the page has been read. */
+  private record Waiter(int from, ByteBuffer into, Answer answer) {}
+
+  /** A page that is being read, on demand or as read-ahead. */
+  private record Coming(List<Waiter> waiters) {
+    boolean isAhead() {
+      return waiters.isEmpty();
+    }
+  }
+
+  private static final class Page {
+    final ByteBuffer bytes;
+    boolean ahead;
+
+    Page(ByteBuffer bytes, boolean ahead) {
+      this.bytes = bytes;
+      this.ahead = ahead;
+    }
+  }
+
+  private final int frames;
+  private final Guard lock = new Guard();
+  private final Map<Key, Coming> coming = new HashMap<>();
+
+  /** The most recently used page is at the end. */
+  private final Map<Key, Page> pages = new LinkedHashMap<>(64, 0.75f, true);
+
+  private final ArrayDeque<ByteBuffer> idleFrames = new ArrayDeque<>();
+  private boolean reserved;
+
+  PageCache(int frames) {
+    this.frames = frames;
+  }
+
+  /** Allocates the memory unless it is already allocated. */
+  void reserve() {
+    try (var _ = lock.hold()) {
+      if (reserved) return;
+      ByteBuffer all = BufferPool.aligned(frames * PAGE_BYTES);
+      for (int i = 0; i < frames; i++) idleFrames.push(all.slice(i * PAGE_BYTES, PAGE_BYTES));
+      reserved = true;
+    }
+  }
+
+  /** See {@link Export#read}. */
+  int read(CachedPoint point, long offset, ByteBuffer into, Answer answer) {
+    SplitRequest gather = new SplitRequest(answer);
+    long end = offset + into.remaining();
+    try (var _ = lock.hold()) {
+      for (long at = offset; at < end; ) {
+        int from = (int) (at % PAGE_BYTES);
+        int length = (int) Math.min(PAGE_BYTES - from, end - at);
+        ByteBuffer piece = into.slice(into.position() + (int) (at - offset), length);
+        want(new Key(point, at / PAGE_BYTES), from, piece, gather);
+        at += length;
+      }
+    }
+    return gather.result();
+  }
+
+  private void want(Key key, int from, ByteBuffer into, SplitRequest gather) {
+    Page page = pages.get(key);
+    if (page != null) {
+      into.put(0, page.bytes, from, into.remaining());
+      if (page.ahead) fetchBehind(key);
+      page.ahead = false;
+      return;
+    }
+    Coming found = coming.get(key);
+    boolean readsOn = found == null ? isHere(key.plus(-1)) : found.isAhead();
+    if (found == null) found = fetch(key);
+    found.waiters.add(new Waiter(from, into, gather.part()));
+    if (readsOn) fetchBehind(key);
+  }
+
+  private boolean isHere(Key key) {
+    return pages.containsKey(key) || coming.containsKey(key);
+  }
+
+  private Coming fetch(Key key) {
+    Coming fetched = new Coming(new ArrayList<>(2));
+    coming.put(key, fetched);
+    key.point.crew().add(() -> fill(key, fetched));
+    return fetched;
+  }
+
+  private void fetchBehind(Key key) {
+    if (key.point.crew().isBusy()) return;
+    for (int i = 1; i <= AHEAD; i++) {
+      Key next = key.plus(i);
+      if (next.number * PAGE_BYTES >= key.point.sizeBytes()) return;
+      if (!isHere(next)) fetch(next);
+    }
+  }
+
+  /** Runs on one of the point's reader threads. */
+  private void fill(Key key, Coming fetched) {
+    ByteBuffer frame = frame();
+    int error = read(key, frame);
+    List<Waiter> waiters;
+    try (var _ = lock.hold()) {
+      coming.remove(key);
+      waiters = fetched.waiters;
+      if (error == Export.DONE) {
+        for (Waiter waiter : waiters)
+          waiter.into.put(0, frame, waiter.from, waiter.into.remaining());
+        pages.put(key, new Page(frame, fetched.isAhead()));
+      } else {
+        idleFrames.push(frame);
+      }
+    }
+    for (Waiter waiter : waiters) waiter.answer.done(error);
+  }
+
+  private static int read(Key key, ByteBuffer frame) {
+    long offset = key.number * PAGE_BYTES;
+    frame.clear().limit((int) Math.min(PAGE_BYTES, key.point.sizeBytes() - offset));
+    try {
+      key.point.reader().read(offset, frame);
+      return Export.DONE;
+    } catch (IOException e) {
+      LOG.error(
+          "export {}: a read at offset {} failed: {}", key.point.name(), offset, e.toString());
+      return Errno.EIO;
+    } catch (RuntimeException e) {
+      LOG.error("export {}: a read at offset {} failed", key.point.name(), offset, e);
+      return Errno.EIO;
+    }
+  }
+
+  private ByteBuffer frame() {
+    try (var _ = lock.hold()) {
+      if (!idleFrames.isEmpty()) return idleFrames.pop();
+      Iterator<Page> oldest = pages.values().iterator();
+      ByteBuffer frame = oldest.next().bytes;
+      oldest.remove();
+      return frame;
+    }
+  }
+
+  /** Evicts the pages of a point that is no longer read. */
+  void forget(CachedPoint point) {
+    try (var _ = lock.hold()) {
+      pages
+          .entrySet()
+          .removeIf(entry -> {
+            if (entry.getKey().point != point) return false;
+            idleFrames.push(entry.getValue().bytes);
+            return true;
+          });
+    }
+  }
+}

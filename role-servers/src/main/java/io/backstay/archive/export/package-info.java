@@ -1,0 +1,6 @@
+/**
+ * Serves points of an archive over NBD immediately, without a restore (rule X8). Start reading at
+ * {@link io.backstay.archive.export.OpenExports}. {@link io.backstay.archive.export.PointExport}
+ * handles reads, and {@link io.backstay.archive.export.WritableExport} handles writes.
+ */
+package io.backstay.archive.export;

@@ -1,0 +1,19 @@
+package io.backstay.archive.images;
+
+import io.backstay.seam.DamagedDataException;
+
+/** Thrown when an image's data does not match its checksums. */
+public final class CorruptImageException extends DamagedDataException {
+  private static final long serialVersionUID = 1L;
+  private final long offset;
+
+  public CorruptImageException(long offset, String how) {
+    super("the image is damaged at offset %d: %s".formatted(offset, how));
+    this.offset = offset;
+  }
+
+  /** Offset of the damaged range or block. */
+  public long offset() {
+    return offset;
+  }
+}

@@ -1,0 +1,57 @@
+package io.backstay.archive.images;
+
+import io.backstay.archive.repair.MetadataRebuild;
+import io.backstay.metadata.MetadataFile;
+import io.backstay.seam.Directory;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Describes an image in a file next to it ({@code image-SERIAL.note}). Lost volume metadata can be
+ * rebuilt from these notes ({@link MetadataRebuild}). When diffs are applied, the note is updated
+ * before the image is first changed, and again before the diffs are deleted.
+ */
+public final class ImageNote {
+  private static final Pattern NAME = Pattern.compile("image-(\\d{6,18})\\.note");
+
+  private ImageNote() {}
+
+  static String name(long serial) {
+    return "image-%06d.note".formatted(serial);
+  }
+
+  /** The image's serial number, or empty if this is not a note's file name. */
+  public static Optional<Long> serial(String fileName) {
+    Matcher name = NAME.matcher(fileName);
+    return name.matches() ? Optional.of(Long.parseLong(name.group(1))) : Optional.empty();
+  }
+
+  /** The note is durable when this returns. An unreadable note is replaced. */
+  public static void write(Directory directory, Image image) throws IOException {
+    Image noted = noted(image);
+    if (!isWritten(directory, noted)) file(directory, image.serial()).publish(noted);
+  }
+
+  private static boolean isWritten(Directory directory, Image noted) {
+    try {
+      return read(directory, noted.serial()).equals(Optional.of(noted));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  public static Optional<Image> read(Directory directory, long serial) throws IOException {
+    return file(directory, serial).load();
+  }
+
+  private static MetadataFile<Image> file(Directory directory, long serial) {
+    return new MetadataFile<>(directory, name(serial), Image.class);
+  }
+
+  /** The note does not record an apply's progress, so the whole image counts as partly changed. */
+  private static Image noted(Image image) {
+    return image.with(image.applying().map(applying -> applying.at(0, applying.sizeBytes())));
+  }
+}

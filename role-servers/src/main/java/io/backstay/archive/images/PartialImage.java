@@ -1,0 +1,80 @@
+package io.backstay.archive.images;
+
+import io.backstay.seam.ChangeStamp;
+import io.backstay.wire.Message;
+import java.time.Instant;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * An image whose transfer is not complete. It belongs to the volume, not to a run (rule K3).
+ *
+ * @param serial the number used in its file names
+ * @param operation the operation that is currently sending it
+ * @param stamp the source's change stamp when reading started; only a transfer with the same stamp
+ *     may resume the image
+ * @param durable all data before this offset is durable
+ * @param storedBytes size of the durable data, excluding zeroes
+ * @param begun when reading started; for a plain volume, this is the point's time
+ * @param origin the session and the start cut; logged volumes only
+ * @param olderBelow end of the data from an earlier attempt; data after {@code durable} is kept
+ *     only if it matches the source (rule X5)
+ */
+public record PartialImage(
+    long serial,
+    String operation,
+    long sizeBytes,
+    ChangeStamp stamp,
+    long durable,
+    long storedBytes,
+    Instant begun,
+    Optional<Message.LogOrigin> origin,
+    Long olderBelow) {
+  public PartialImage {
+    olderBelow = Objects.requireNonNullElse(olderBelow, 0L);
+  }
+
+  /** The first pass, without any data yet. */
+  public static PartialImage begin(long serial, Message.OpenImage open, Instant now) {
+    return new PartialImage(
+        serial,
+        open.operation(),
+        open.sizeBytes(),
+        open.stamp(),
+        0,
+        0,
+        open.moment().orElse(now),
+        open.origin(),
+        0L);
+  }
+
+  PartialImage at(String newOperation, long newDurable, long newStoredBytes) {
+    return new PartialImage(
+        serial,
+        newOperation,
+        sizeBytes,
+        stamp,
+        newDurable,
+        newStoredBytes,
+        begun,
+        origin,
+        olderBelow);
+  }
+
+  /**
+   * Starts a new pass because the log of the previous pass was discarded. The existing data must be
+   * compared again.
+   */
+  public PartialImage again(Message.OpenImage open, Instant now) {
+    return new PartialImage(
+        serial,
+        open.operation(),
+        sizeBytes,
+        open.stamp(),
+        0,
+        0,
+        now,
+        open.origin(),
+        Math.max(olderBelow, durable));
+  }
+}

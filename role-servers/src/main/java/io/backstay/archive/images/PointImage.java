@@ -1,0 +1,50 @@
+package io.backstay.archive.images;
+
+import io.backstay.transfer.RangeSource;
+import io.backstay.wire.Payload;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+
+/** The image of a point, open for reading. */
+public interface PointImage extends RangeSource, Closeable {
+  /** Default search distance: covers four sidecar maps, or 8 MiB of a version 1 sidecar. */
+  long LOOK_BYTES = 64L << 30;
+
+  /**
+   * Searches only a limited distance, so that the caller can report progress and be stopped. The
+   * returned position may therefore contain no data.
+   */
+  @Override
+  default long nextData(long offset) throws IOException {
+    return nextData(offset, Math.min(sizeBytes(), offset + LOOK_BYTES));
+  }
+
+  /**
+   * The start of the first 1 MiB range in {@code [offset, end)} that may contain data; {@code end}
+   * if there is none. Ranges with damaged checksums are assumed to contain data.
+   *
+   * @param offset a multiple of 1 MiB
+   */
+  long nextData(long offset, long end) throws IOException;
+
+  /**
+   * Reads one block of 64 KiB, for random access.
+   *
+   * @param offset a multiple of {@link Payload#BLOCK_BYTES}
+   * @param into a direct, aligned buffer with exactly one block remaining; the image's last block
+   *     may be shorter
+   */
+  void readBlock(long offset, ByteBuffer into) throws IOException;
+
+  /**
+   * The stored hash and checksums of the range at this offset, if they exist and match this point.
+   * This does not read the data.
+   *
+   * @param offset a multiple of 1 MiB
+   */
+  default Optional<Sidecar.Entry> stored(long offset) throws IOException {
+    return Optional.empty();
+  }
+}

@@ -1,0 +1,143 @@
+package io.backstay.archive.images;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.SharedRetention;
+import io.backstay.model.Signed;
+import io.backstay.model.Work;
+import io.backstay.volume.Ledger;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MalformedFrameException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The history of a volume's retention policies, excluding the current one. The history is stored
+ * with the volume because the ledger drops old entries (rule G11).
+ *
+ * <p>A replaced policy keeps its points for 7 more days (rule U13). A volume's first policy
+ * replaces nothing, so it takes effect without this delay. An explicit "keep all" counts as a
+ * policy.
+ *
+ * @param lastSet when an operator last set the volume's own policy. This acknowledges every rewrite
+ *     before that time (rule U14)
+ * @param automaticFrom when the automatic schedule starts applying the volume's own policy (rule
+ *     G4). Empty for a policy stored by an older build, so that an upgrade removes no points
+ * @param shared the shared policy of the last retention run; empty if the volume has its own
+ * @param replaced newest first; may include expired entries
+ */
+public record PolicyHistory(
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lastSet,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> automaticFrom,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RetentionPolicy> shared,
+    List<Replaced> replaced) {
+  public static final PolicyHistory NONE =
+      new PolicyHistory(Optional.empty(), Optional.empty(), Optional.empty(), List.of());
+
+  private static final Duration WAIT = Duration.ofDays(7);
+
+  /**
+   * Just under a day, so that the schedule's first run still includes policies set up to an hour
+   * after the schedule was created.
+   */
+  private static final Duration FIRST_RUN_AFTER = Duration.ofHours(23);
+
+  static final int REPLACED_MAX = 8;
+
+  /**
+   * @param policy empty if the policy kept all points
+   * @param until the policy's points are kept until this time
+   */
+  public record Replaced(Optional<RetentionPolicy> policy, Instant until) {}
+
+  public PolicyHistory {
+    replaced = List.copyOf(replaced);
+  }
+
+  /** The replaced policies that still keep their points, newest first. */
+  public List<Replaced> waiting(Instant now) {
+    return replaced.stream().filter(one -> now.isBefore(one.until)).toList();
+  }
+
+  /** Returns the history after a change of the volume's own policy. Empty means no policy. */
+  PolicyHistory set(Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
+    Optional<RetentionPolicy> before = from.or(() -> shared);
+    boolean isFirst = before.isEmpty() && lastSet.isEmpty();
+    Instant first = now.plus(FIRST_RUN_AFTER);
+    return new PolicyHistory(
+        Optional.of(now),
+        to.map(_ -> automaticFrom.filter(first::isAfter).orElse(first)),
+        to.isPresent() ? Optional.empty() : shared,
+        isFirst || before.equals(to) ? replaced : replacing(before, now));
+  }
+
+  /**
+   * Returns the history after a run supplies this shared policy. If two shared policies cover the
+   * volume, they replace each other daily, so the points of both are kept.
+   */
+  PolicyHistory sharing(RetentionPolicy policy, Instant now) {
+    if (shared.equals(Optional.of(policy))) return this;
+    return new PolicyHistory(
+        lastSet,
+        automaticFrom,
+        Optional.of(policy),
+        shared.isEmpty() ? replaced : replacing(shared, now));
+  }
+
+  /**
+   * Repeated changes must not push an unexpired policy out of the list. If the list is full, the
+   * two oldest entries are therefore combined into a "keep all" entry with the later of their
+   * expiry times.
+   */
+  private List<Replaced> replacing(Optional<RetentionPolicy> policy, Instant now) {
+    List<Replaced> next = new ArrayList<>(replaced);
+    next.removeIf(one -> one.policy.equals(policy) && !one.until.isAfter(now.plus(WAIT)));
+    next.addFirst(new Replaced(policy, now.plus(WAIT)));
+    if (next.size() > REPLACED_MAX) {
+      Instant until = Collections.max(List.of(next.removeLast().until, next.removeLast().until));
+      next.add(new Replaced(Optional.empty(), until));
+    }
+    return next;
+  }
+
+  /**
+   * Derives the history from the ledger, for metadata written by an older build.
+   *
+   * @param own the volume's own current policy
+   */
+  static PolicyHistory in(Ledger ledger, Optional<RetentionPolicy> own) {
+    List<LedgerEntry> done =
+        ledger.entries().stream()
+            .filter(entry -> entry.state() == State.DONE)
+            .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
+            .toList();
+    boolean wasSet = done.stream().anyMatch(entry -> entry.work() instanceof Work.SetRetention);
+    Optional<RetentionPolicy> current = wasSet ? Optional.empty() : own;
+    PolicyHistory history = NONE;
+    for (LedgerEntry entry : done.reversed()) {
+      if (entry.work() instanceof Work.SetRetention set) {
+        history = history.set(current, set.policy(), entry.changed());
+        current = set.policy();
+      } else if (entry.work() instanceof Work.Retain retain && current.isEmpty()) {
+        Optional<RetentionPolicy> shared = retain.shared().flatMap(PolicyHistory::read);
+        if (shared.isPresent()) history = history.sharing(shared.get(), entry.changed());
+      }
+    }
+    return new PolicyHistory(history.lastSet, Optional.empty(), history.shared, history.replaced);
+  }
+
+  /** The signature is not checked: a remembered policy can only cause more points to be kept. */
+  private static Optional<RetentionPolicy> read(Signed signed) {
+    try {
+      return Optional.of(Cbor.read(signed.content().toArray(), SharedRetention.class).policy());
+    } catch (MalformedFrameException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,326 @@
+package io.backstay.archive.images;
+
+import io.backstay.model.Bytes;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.Guard;
+import io.backstay.wire.Message.ImageChunk;
+import io.backstay.wire.Payload;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.List;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+
+/**
+ * The checksums of an image. For each range of 1 MiB, the sidecar either marks it as a hole or
+ * records which 64 KiB blocks hold data, their CRC32Cs, and the hash that the source computed
+ * (rules L10, X9, G8). The sparse file {@code image-SERIAL.sums} has a header and one section for
+ * each 16 GiB of the image; integers are little-endian. {@code image-SERIAL.sums-copy} has the same
+ * content, and is used in place of damaged slots.
+ *
+ * <pre>
+ *  off   size  header
+ *    0      8  magic "BKSSUMS2"
+ *    8      8  size of the image in bytes
+ *   16      4  range bytes, 1048576
+ *   20      4  block bytes, 65536
+ *   24      4  CRC32C of bytes 0 .. 23
+ *   28   4068  zero
+ *
+ *  section:
+ *    0   4096  map: 32 slots of 128 bytes, each for 512 ranges
+ * 4096  128*n  one entry for each range, in order; n is 16384 except in the last section
+ *
+ *  slot of a map:
+ *    0      4  zero
+ *    4      4  CRC32C of 2^62 + first range / 512 (8 bytes) and the slot without this field
+ *    8     64  bit i: range i is a hole, and its entry is ignored
+ *   72     56  zero
+ *
+ *  entry:
+ *    0      4  bit i: block i holds data; 0: the range is all zero
+ *    4      4  CRC32C of the range's number (8 bytes) and the entry without this field
+ *    8  16 * 4  CRC32C of each block, 0 where it is zero
+ *   72     16  XXH3-128 of the whole range as the source had it, big-endian, 0 where it is all zero
+ *   88     40  zero
+ * </pre>
+ *
+ * <p>The entries of holes are not written, so they take no space. A range is zero only if a valid
+ * slot or entry says so: a lost, zeroed or misplaced page counts as damage and never as a hole.
+ *
+ * <p>Version 1, "BKSSUMS1", has no maps and an entry for every range. Such files can still be read
+ * and updated.
+ */
+public final class Sidecar implements Closeable {
+  static final int HEADER_BYTES = 4096;
+
+  /** Maximum number of entries read at once (16 KiB). */
+  static final int ENTRIES_MAX = 128;
+
+  private final Files files;
+  private final SidecarFormat format;
+  private final long imageBytes;
+  private final Guard lock = new Guard();
+
+  /**
+   * Buffer for direct IO. Pages are copied to the heap because they are numerous and short-lived.
+   */
+  private final ByteBuffer passing = BufferPool.aligned(ENTRIES_MAX * Slots.SLOT_BYTES);
+
+  /** Writes go to {@code first} and then to {@code copy}. */
+  record Files(BlockDevice first, BlockDevice copy) {
+    List<BlockDevice> both() {
+      return List.of(first, copy);
+    }
+  }
+
+  private Sidecar(Files files, SidecarFormat format, long imageBytes) {
+    this.files = files;
+    this.format = format;
+    this.imageBytes = imageBytes;
+  }
+
+  /** The checksums of one range. {@code dataBlocks} is 0 for a range of zeroes. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared, never shared
+  public record Entry(int dataBlocks, int[] checksums, Bytes sourceHash) {
+    /** An entry whose hash matches no range. */
+    public static final Entry EMPTY =
+        new Entry(0, new int[0], Bytes.of(new byte[ImageChunk.HASH_BYTES]));
+
+    private static final int CHECKSUMS_AT = 8;
+    private static final int HASH_AT = 72;
+
+    /**
+     * @throws SidecarDamagedException if the entry's own checksum is wrong
+     */
+    static Entry of(Slots entries, long range) throws SidecarDamagedException {
+      if (!entries.isValid(range))
+        throw new SidecarDamagedException("checksum mismatch in the sidecar entry");
+      ByteBuffer slot = entries.slot(range);
+      int dataBlocks = slot.getInt(0);
+      if (dataBlocks == 0) return EMPTY;
+      int[] checksums = new int[Integer.bitCount(dataBlocks)];
+      for (int i = 0, next = 0; next < checksums.length; i++)
+        if ((dataBlocks >>> i & 1) == 1) checksums[next++] = slot.getInt(CHECKSUMS_AT + 4 * i);
+      byte[] hash = new byte[ImageChunk.HASH_BYTES];
+      slot.get(HASH_AT, hash);
+      return new Entry(dataBlocks, checksums, Bytes.of(hash));
+    }
+
+    static void put(Slots entries, long range, ImageChunk chunk, int[] checksums) {
+      ByteBuffer slot = entries.cleared(range).putInt(0, chunk.dataBlocks());
+      for (int i = 0, next = 0; i < ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK; i++)
+        if ((chunk.dataBlocks() >>> i & 1) == 1)
+          slot.putInt(CHECKSUMS_AT + 4 * i, checksums[next++]);
+      slot.put(HASH_AT, chunk.sourceHash().toArray());
+      entries.seal(range);
+    }
+
+    static void putZeroes(Slots entries, long range) {
+      entries.cleared(range);
+      entries.seal(range);
+    }
+  }
+
+  /** Size of the files of a new image. */
+  static long sizeBytes(long imageBytes) {
+    return SidecarFormat.V2.fileBytes(imageBytes);
+  }
+
+  /** Writes the header. The files must already contain {@link #sizeBytes} zeroes. */
+  static Sidecar format(Files files, long imageBytes) throws IOException {
+    Sidecar sidecar = new Sidecar(files, SidecarFormat.V2, imageBytes);
+    sidecar.grow(imageBytes);
+    return sidecar;
+  }
+
+  /**
+   * @param files both must have been checked by {@link #requireWhole}
+   * @param grownBytes an alternative image size that is allowed during an apply
+   * @throws CorruptImageException if the sidecar belongs to an image of a different size
+   */
+  static Sidecar open(Files files, long imageBytes, long grownBytes) throws IOException {
+    ByteBuffer header = requireWhole(files.first(), imageBytes, grownBytes);
+    return new Sidecar(files, SidecarFormat.of(header.getLong(0)).orElseThrow(), header.getLong(8));
+  }
+
+  /** Validates and returns the file's header. Entries are not checked. */
+  static ByteBuffer requireWhole(BlockDevice device, long imageBytes, long grownBytes)
+      throws IOException {
+    ByteBuffer header = header(device);
+    Optional<SidecarFormat> format = SidecarFormat.of(header.getLong(0));
+    long expected = format.orElse(SidecarFormat.V1).fileBytes(imageBytes);
+    if (device.sizeBytes() < expected)
+      throw new CorruptImageException(
+          0, "%s has %d bytes, expected %d".formatted(device, device.sizeBytes(), expected));
+    if (format.isEmpty()
+        || header.getInt(24) != crc(header.slice(0, 24))
+        || header.getLong(8) != imageBytes && header.getLong(8) != grownBytes
+        || header.getInt(16) != ImageChunk.RANGE_BYTES
+        || header.getInt(20) != Payload.CHECKSUM_BLOCK) {
+      throw new CorruptImageException(
+          0,
+          "the header of %s is damaged: found magic %016x and image size %d; expected %016x and %d"
+              .formatted(
+                  device,
+                  header.getLong(0),
+                  header.getLong(8),
+                  format.orElse(SidecarFormat.V2).magic,
+                  imageBytes));
+    }
+    return header;
+  }
+
+  /** Returns zeroes if the file is too short. */
+  private static ByteBuffer header(BlockDevice device) throws IOException {
+    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    if (device.sizeBytes() >= HEADER_BYTES) device.read(0, header);
+    return header;
+  }
+
+  /**
+   * Until {@link #endHealing}, the header holds only the magic number, so the image is treated as
+   * lost.
+   *
+   * @param files must be at least as long as the header
+   */
+  static Sidecar beginHealing(Files files, long imageBytes) throws IOException {
+    Sidecar sidecar = new Sidecar(files, formatOfRemains(files, imageBytes), imageBytes);
+    for (BlockDevice device : files.both()) {
+      ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+      device.write(0, header.putLong(0, sidecar.format.magic));
+      device.flush();
+    }
+    sidecar.makeRoom(imageBytes);
+    return sidecar;
+  }
+
+  /**
+   * Guesses the format version of the surviving entries. A wrong guess loses the entries but cannot
+   * misread them, because an entry is valid only at its own position.
+   */
+  private static SidecarFormat formatOfRemains(Files files, long imageBytes) throws IOException {
+    for (BlockDevice device : files.both()) {
+      Optional<SidecarFormat> named = SidecarFormat.of(header(device).getLong(0));
+      if (named.isPresent()) return named.get();
+    }
+    long oldBytes = SidecarFormat.V1.fileBytes(imageBytes);
+    return files.both().stream().anyMatch(device -> device.sizeBytes() == oldBytes)
+        ? SidecarFormat.V1
+        : SidecarFormat.V2;
+  }
+
+  /** Call this once all entries are correct. The sidecar is durable when this returns. */
+  public void endHealing() throws IOException {
+    flush();
+    grow(imageBytes);
+    flush();
+  }
+
+  /** Extends the files to hold the entries of a larger image. Durable after a flush. */
+  public void makeRoom(long newImageBytes) throws IOException {
+    long fileBytes = format.fileBytes(newImageBytes);
+    for (BlockDevice device : files.both())
+      if (device.remeasure() < fileBytes) device.extend(fileBytes);
+  }
+
+  /** Increases the recorded size of the image. Durable after a flush. */
+  public void grow(long newImageBytes) throws IOException {
+    ByteBuffer header = BufferPool.aligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    header
+        .putLong(format.magic)
+        .putLong(newImageBytes)
+        .putInt(ImageChunk.RANGE_BYTES)
+        .putInt(Payload.CHECKSUM_BLOCK);
+    header.putInt(crc(header.slice(0, 24)));
+    for (BlockDevice device : files.both()) device.write(0, header.clear());
+  }
+
+  /** Total size of the data blocks that the entries record for an image of this size. */
+  public long storedBytes(long ofImageBytes) throws IOException {
+    long ranges = SidecarFormat.ranges(ofImageBytes);
+    SidecarReading entries = new SidecarReading(this, ranges);
+    long blocks = 0;
+    for (long range = 0; (range = entries.nextData(range, ranges)) < ranges; range++)
+      blocks += Integer.bitCount(entries.get(range).dataBlocks());
+    return blocks * Payload.CHECKSUM_BLOCK;
+  }
+
+  boolean hasMaps() {
+    return format.hasMaps();
+  }
+
+  /** The hole map that covers this range. A version 1 sidecar always has an empty map. */
+  HoleMap readMap(long range) throws IOException {
+    long first = HoleMap.firstSlot(range);
+    return new HoleMap(
+        hasMaps()
+            ? read(format.mapPosition(range), first, Slots.IN_PAGE)
+            : new Slots(first, new byte[Slots.PAGE_BYTES]));
+  }
+
+  /**
+   * Reads the entry pages for up to {@link #ENTRIES_MAX} ranges, all in one section.
+   *
+   * @param first must be the first range of a page
+   */
+  Slots readEntries(long first, long end) throws IOException {
+    return read(format.entryPosition(first), first, (int) (end - first));
+  }
+
+  /** Reads slots from the first file, falling back to the copy for damaged slots. */
+  private Slots read(long position, long first, int count) throws IOException {
+    int bytes = Math.ceilDiv(count, Slots.IN_PAGE) * Slots.PAGE_BYTES;
+    Slots slots = new Slots(first, read(files.first(), position, bytes));
+    for (long number = first; number < first + count; number++) {
+      if (slots.isValid(number)) continue;
+      slots.repairFrom(new Slots(first, read(files.copy(), position, bytes)));
+      break;
+    }
+    return slots;
+  }
+
+  private byte[] read(BlockDevice device, long position, int bytes) throws IOException {
+    byte[] content = new byte[bytes];
+    try (var _ = lock.hold()) {
+      device.read(position, passing.clear().limit(bytes));
+      passing.get(0, content);
+    }
+    return content;
+  }
+
+  void write(Slots entries) throws IOException {
+    write(format.entryPosition(entries.first()), entries.content());
+  }
+
+  void write(HoleMap map) throws IOException {
+    if (hasMaps()) write(format.mapPosition(map.first()), map.content());
+  }
+
+  private void write(long position, byte[] content) throws IOException {
+    try (var _ = lock.hold()) {
+      for (BlockDevice device : files.both())
+        device.write(position, passing.clear().put(content).flip());
+    }
+  }
+
+  public void flush() throws IOException {
+    for (BlockDevice device : files.both()) device.flush();
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (BlockDevice copy = files.copy()) {
+      files.first().close();
+    }
+  }
+
+  private static int crc(ByteBuffer bytes) {
+    CRC32C crc = new CRC32C();
+    crc.update(bytes);
+    return (int) crc.getValue();
+  }
+}

@@ -1,0 +1,212 @@
+package io.backstay.archive.intake;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.Image;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.points.ArchiveParts;
+import io.backstay.model.Point;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Directory;
+import io.backstay.transfer.ImageReceiver;
+import io.backstay.wire.Channel;
+import io.backstay.wire.ImageSource;
+import io.backstay.wire.Message;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Receives a full image, resuming an interrupted transfer where possible. There is a subclass for
+ * each source: a plain volume, a logged volume, and another archive.
+ */
+abstract class ImageIntake {
+  private static final Logger LOG = LoggerFactory.getLogger(ImageIntake.class);
+
+  final ArchiveParts at;
+  final Message.OpenImage open;
+  private final Directory directory;
+
+  ImageIntake(ArchiveParts at, Message.OpenImage open) throws IOException {
+    this.at = at;
+    this.open = open;
+    this.directory = at.store().directory(open.volume());
+  }
+
+  static ImageIntake of(ArchiveParts at, Message.OpenImage open) throws IOException {
+    return switch (open.source()) {
+      case ImageSource.Plain _ -> new PlainIntake(at, open);
+      case ImageSource.Logged logged -> new LoggedIntake(at, open, logged.origin());
+      case ImageSource.Replica replica -> new ReplicaIntake(at, open, replica);
+    };
+  }
+
+  /** Whether new data may be combined with an interrupted transfer's data in one image. */
+  abstract boolean mayContinue(PartialImage old);
+
+  /**
+   * Whether the interrupted transfer's data is still correct. If not, that data is compared with
+   * the source.
+   */
+  abstract boolean isExact(PartialImage old) throws IOException;
+
+  /** Turns the partial image into a complete one. */
+  abstract Function<ArchiveVolume, Image> complete(
+      PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException;
+
+  Point receive(Channel channel, ArchiveVolume volume)
+      throws RefusedException, IOException, InterruptedException {
+    PartialImage partial = continueOrBegin(volume);
+    try (ImageFiles files = ImageFiles.open(directory, partial.serial(), partial.sizeBytes())) {
+      // An earlier attempt may have left incomplete writes beyond the durable offset. Zero that
+      // part, except for ranges that will be compared.
+      long written = Math.max(partial.durable(), partial.olderBelow());
+      long behind = partial.sizeBytes() - written;
+      if (behind > 0) {
+        // Make the metadata durable first. Otherwise, if an earlier metadata write failed, a crash
+        // could bring back an older value that overstates the progress.
+        at.store().settled(open.volume());
+        files.image().zero(written, behind);
+      }
+      ImageSink sink =
+          new ImageSink(
+              directory,
+              files,
+              partial,
+              (upTo, stored) ->
+                  at.store()
+                      .update(
+                          open.volume(),
+                          before -> before.progress(open.operation(), upTo, stored)));
+      Message.ImageEnd end = receive(channel, partial, sink);
+      return commit(complete(partial, sink.storedBytes(), end));
+    }
+  }
+
+  // ---- the partial image
+
+  private PartialImage continueOrBegin(ArchiveVolume volume) throws IOException {
+    Optional<PartialImage> old =
+        volume.partial().filter(one -> one.sizeBytes() == open.sizeBytes() && mayContinue(one));
+    if (old.isEmpty() || !hasFiles(old.get())) return begin(volume);
+    if (!isExact(old.get())) return compareAgain(old.get());
+    LOG.info(
+        "image of {}: resuming at byte {} for {}",
+        open.volume(),
+        old.get().durable(),
+        open.operation());
+    return old.get();
+  }
+
+  /**
+   * Creates the files before recording them in the metadata, so a crash can leave unreferenced
+   * files but never a reference to missing files.
+   */
+  private PartialImage begin(ArchiveVolume volume) throws IOException {
+    long serial = volume.nextSerial();
+    ImageFiles.create(directory, serial, open.sizeBytes()).close();
+    PartialImage begun = PartialImage.begin(serial, open, at.parts().time().now());
+    for (String deleted : ImageFiles.deleteUnnamed(directory, store(begun)))
+      LOG.info(
+          "image of {}: discarded {}, which is replaced by image {}",
+          open.volume(),
+          deleted,
+          serial);
+    return begun;
+  }
+
+  /**
+   * Compares the earlier pass's data with the source (rule X5). The log cannot bring that data up
+   * to date, because the log was discarded or a proxy lost part of it.
+   */
+  private PartialImage compareAgain(PartialImage old) throws IOException {
+    PartialImage next = old.again(open, at.parts().time().now());
+    store(next);
+    LOG.info(
+        "image of {}: restarting for {}, comparing {} bytes left by an earlier attempt",
+        open.volume(),
+        open.operation(),
+        next.olderBelow());
+    return next;
+  }
+
+  private ArchiveVolume store(PartialImage partial) throws IOException {
+    return at.store()
+        .update(
+            open.volume(),
+            before ->
+                open.origin()
+                    .map(origin -> before.expecting(origin.session()))
+                    .orElse(before)
+                    .begin(partial));
+  }
+
+  private boolean hasFiles(PartialImage partial) throws IOException {
+    try {
+      ImageFiles.open(directory, partial.serial(), partial.sizeBytes()).close();
+      return true;
+    } catch (CorruptImageException e) {
+      LOG.warn("restarting image-{} from the beginning: {}", partial.serial(), e.getMessage());
+      return false;
+    }
+  }
+
+  // ---- image data
+
+  private Message.ImageEnd receive(Channel channel, PartialImage partial, ImageSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    ImageReceiver receiver =
+        new ImageReceiver(at.parts().time(), at.parts().pool(), at.parts().config().transfers());
+    if (partial.olderBelow() > partial.durable()) return compared(receiver, channel, partial, sink);
+    if (open.source() instanceof ImageSource.Replica replica && replica.seed().isPresent())
+      return seeded(receiver, channel, partial, sink, replica.seed().get());
+    return receiver.receive(channel, sink, resume(partial, 0), partial.sizeBytes());
+  }
+
+  /** The sender transfers only the ranges that changed since the earlier pass. */
+  private Message.ImageEnd compared(
+      ImageReceiver receiver, Channel channel, PartialImage partial, ImageSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    Message.ImageResume resume = resume(partial, partial.olderBelow());
+    try (HashesAhead older =
+        HashesAhead.ofEarlierPass(at.parts(), channel, resume, directory, partial)) {
+      return receiver.receiveAnswered(channel, sink, resume, partial.sizeBytes(), older::reached);
+    }
+  }
+
+  /** The sender transfers only the ranges that the seed lacks. */
+  private Message.ImageEnd seeded(
+      ImageReceiver receiver, Channel channel, PartialImage partial, ImageSink sink, String path)
+      throws RefusedException, IOException, InterruptedException {
+    SeedFile seed = SeedFile.open(at.parts(), open.volume(), path, partial.sizeBytes());
+    Message.ImageResume resume = resume(partial, seed.sizeBytes());
+    try (HashesAhead hashes = HashesAhead.ofSeed(at.parts(), channel, resume, seed)) {
+      return receiver.receiveAnswered(
+          channel, seed.filling(sink), resume, partial.sizeBytes(), hashes::reached);
+    }
+  }
+
+  private static Message.ImageResume resume(PartialImage partial, long compareBelow) {
+    return new Message.ImageResume(
+        partial.durable(),
+        Optional.empty(),
+        partial.origin().map(Message.LogOrigin::begin),
+        compareBelow);
+  }
+
+  private Point commit(Function<ArchiveVolume, Image> complete) throws IOException {
+    ArchiveVolume after =
+        at.store().update(open.volume(), before -> before.commit(complete.apply(before)));
+    Point point = after.sentBy(open.operation()).orElseThrow().point();
+    LOG.info(
+        "image of {} became point {}: {} bytes stored, {}",
+        open.volume(),
+        point.gid(),
+        point.storedBytes(),
+        point.proof().word());
+    return point;
+  }
+}

@@ -1,0 +1,218 @@
+package io.backstay.archive.intake;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.Image;
+import io.backstay.archive.points.ArchiveParts;
+import io.backstay.archive.points.PointImages;
+import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.points.VolumeHistories;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.seam.NoSpaceException;
+import io.backstay.server.Authorisation;
+import io.backstay.server.EpochCheck;
+import io.backstay.server.RoleParts;
+import io.backstay.volume.VolumeStore;
+import io.backstay.wire.Channel;
+import io.backstay.wire.Frame;
+import io.backstay.wire.Message;
+import io.backstay.wire.Peer;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Receives images, at most one per volume at a time.
+ *
+ * <p>A second transfer for the same volume closes the connection of the first one, waits until the
+ * data received so far is durable, and resumes from there. A transfer from an older run is refused
+ * (rule K2). A replication waits until no other transfer is running.
+ */
+public final class Intakes {
+  private final RoleParts parts;
+  private final VolumeStore<ArchiveVolume> store;
+  private final ArchiveParts at;
+  private final HashBackupIntake hashBackups;
+  private final ActiveIntakes active = new ActiveIntakes();
+
+  public Intakes(
+      RoleParts parts,
+      VolumeStore<ArchiveVolume> store,
+      VolumeHistories histories,
+      PointImages points) {
+    this.parts = parts;
+    this.store = store;
+    this.at = new ArchiveParts(parts, store, histories, points);
+    this.hashBackups = new HashBackupIntake(at);
+  }
+
+  public boolean isActive(String volume) {
+    return active.has(volume);
+  }
+
+  /** Stops the volume's running transfer, if any, and waits for it to exit. */
+  public void displace(String volume) throws InterruptedException {
+    active.displace(volume);
+  }
+
+  /** Handles the whole conversation, from {@code OpenImage} to {@code Committed}. */
+  public void take(Channel channel, Message.OpenImage open)
+      throws RefusedException, IOException, InterruptedException {
+    authorise(channel.peer(), open);
+    fence(open);
+    active.begin(channel, open, () -> requireCurrent(open));
+    Message end;
+    try {
+      end = receive(channel, open);
+    } catch (NoSpaceException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.NO_SPACE, "the archive has no space left")
+              .attempted(
+                  "receive the image of %s on %s".formatted(open.volume(), parts.config().name()))
+              .found(e.getMessage())
+              .next(
+                  "delete points ('backstay point delete') or enlarge the archive's disk; the"
+                      + " backup then continues automatically"));
+    } finally {
+      active.end(open.volume());
+    }
+    // This operation must be finished before the last message is sent, because the peer may then
+    // start its next operation immediately.
+    channel.send(Frame.of(end));
+  }
+
+  private void authorise(Peer peer, Message.OpenImage open) throws RefusedException {
+    Authorisation.require(peer, "send an image of " + open.volume(), Role.STORAGE, Role.ARCHIVE);
+    ArchiveVolume volume = store.get(open.volume());
+    ProtectionRecord record =
+        volume
+            .record()
+            .orElseThrow(() ->
+                new RefusedException(
+                    RefusalCode.UNKNOWN_VOLUME, "no volume " + open.volume() + " here"));
+    boolean isSource =
+        peer.role() == Role.ARCHIVE
+            ? open.isReplica() && record.copies().contains(peer.name())
+            : record.sendsLog(peer.name());
+    if (!isSource || !volume.mayBe(open.sizeBytes())) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.NOT_AUTHORISED, "the sender is not allowed to send this image")
+              .attempted(
+                  "send an image of %s (%d bytes) from %s"
+                      .formatted(open.volume(), open.sizeBytes(), peer.name()))
+              .found(
+                  "the volume record specifies storage server %s and a size of %d bytes; the newest point has %d bytes"
+                      .formatted(record.storage(), record.sizeBytes(), volume.newestBytes())));
+    }
+  }
+
+  /** Persists a higher epoch before doing any work in that epoch (rule K2). */
+  private void fence(Message.OpenImage open)
+      throws RefusedException, IOException, InterruptedException {
+    if (open.isReplica()) return; // a replication holds no reservation (rule R1)
+    requireCurrent(open);
+    new EpochCheck(parts.servers())
+        .require(
+            open.volume(),
+            open.operation(),
+            open.epoch(),
+            store.get(open.volume()).ledger().epoch());
+    store.update(open.volume(), before -> before.with(before.ledger().raised(open.epoch())));
+  }
+
+  /** A run with a lower epoch changes nothing and cannot stop a newer run's transfer (rule K2). */
+  private void requireCurrent(Message.OpenImage open) throws RefusedException {
+    if (open.isReplica()) return;
+    long seen = store.get(open.volume()).ledger().epoch();
+    if (open.epoch() >= seen) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.FENCED, "a newer run has taken over the volume")
+            .attempted("send an image of %s with epoch %d".formatted(open.volume(), open.epoch()))
+            .found("epoch " + seen));
+  }
+
+  /**
+   * Checks for space up front; otherwise every attempt would send a batch of ranges and then fail.
+   */
+  private void requireRoom(Message.OpenImage open) throws IOException {
+    long atATime = (long) parts.config().transfers().buffers() * Message.ImageChunk.RANGE_BYTES;
+    store.directory(open.volume()).requireRoom(Math.min(open.sizeBytes(), atATime));
+  }
+
+  /** Returns the final message for the caller to send. */
+  private Message receive(Channel channel, Message.OpenImage open)
+      throws RefusedException, IOException, InterruptedException {
+    ArchiveVolume volume = store.get(open.volume());
+    Optional<Image> known = volume.sentBy(open.operation());
+    if (known.isPresent()) {
+      return new Message.ImageResume(open.sizeBytes(), Optional.of(committed(known.get().point())));
+    }
+    requireRoom(open);
+    boolean compares = open.comparison().isPresent();
+    OperationKind kind = compares ? OperationKind.HASH_BACKUP : OperationKind.FULL_BACKUP;
+    if (compares && volume.images().isEmpty()) throw HashBackupIntake.needsFullBackup(open);
+    // Check under the metadata lock, so that a concurrent operation either sees this transfer or is
+    // already in the ledger.
+    store.change(
+        open.volume(),
+        now -> {
+          ArchiveVolume.TABLE.admit(open.volume(), now.state(), kind, now.ledger().kindsRunning());
+          return now;
+        });
+    if (open.origin().isPresent()) requireOpen(volume, open);
+    return compares
+        ? hashBackups.receive(channel, open)
+        : committed(ImageIntake.of(at, open).receive(channel, volume));
+  }
+
+  /** Rejects data from a session that has ended (rule M2). */
+  private void requireOpen(ArchiveVolume volume, Message.OpenImage open)
+      throws RefusedException, IOException {
+    Message.LogOrigin origin = open.origin().orElseThrow();
+    if (!volume.mayReach(origin.session().number(), origin.begin().gid()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.BAD_INPUT, "the image is too far ahead of this archive's points")
+              .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+              .found("this archive's next gid is %d".formatted(volume.nextGid())));
+    if (at.histories().isContradicted(open.volume(), origin.begin()))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.SOURCE_OLD, "the archive already has newer writes from this log")
+              .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+              .found("a different cut with the same gid, or later cuts"));
+    boolean other =
+        at.histories().hasOther(open.volume(), origin.session())
+            || volume.sessions().isClosed(origin.session())
+            || !open.isReplica() && isOvertaken(volume, origin);
+    if (!other) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.OTHER_LOG, "the archive has a different log for this volume")
+            .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+            .found(volume.sessions().toString())
+            .next(
+                "backstay volume reset %1$s, then backstay backup full %1$s"
+                    .formatted(open.volume())));
+  }
+
+  /**
+   * Whether the newest point comes from another storage server's log and has a higher gid than the
+   * new data. If so, the sender must start a new session, because the point with the highest gid
+   * must always be the newest state (rule R8).
+   */
+  private boolean isOvertaken(ArchiveVolume volume, Message.LogOrigin origin) throws IOException {
+    RestorablePoints there = at.points().of(volume);
+    return there
+        .newest()
+        .filter(point -> point.gid() >= origin.begin().gid())
+        .flatMap(point -> there.recipe(point.gid()))
+        .filter(recipe -> recipe.end().session() != origin.session().number())
+        .isPresent();
+  }
+
+  private static Message.Committed committed(Point point) {
+    return new Message.Committed(point.gid(), point.time(), point.proof());
+  }
+}

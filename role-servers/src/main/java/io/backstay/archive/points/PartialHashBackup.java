@@ -1,0 +1,56 @@
+package io.backstay.archive.points;
+
+import io.backstay.model.Cut;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.wire.Message;
+
+/**
+ * The progress of a hash backup, and the conditions under which another attempt may resume it (rule
+ * H5).
+ *
+ * @param operation the operation that sends the backup and holds the compared point
+ * @param stamp the source's change stamp when reading started
+ * @param point the compared point
+ * @param origin start of the new point; replaying the log from here makes the data consistent (rule
+ *     X4)
+ * @param upTo all data before this offset has been compared
+ * @param fileBytes size of the diff so far
+ */
+public record PartialHashBackup(
+    String operation,
+    ChangeStamp stamp,
+    long sizeBytes,
+    Cut point,
+    Message.LogOrigin origin,
+    long upTo,
+    long fileBytes) {
+
+  public static PartialHashBackup begin(
+      Message.OpenImage open, Message.LogOrigin origin, Cut point) {
+    return new PartialHashBackup(
+        open.operation(), open.stamp(), open.sizeBytes(), point, origin, 0, 0);
+  }
+
+  public PartialHashBackup by(String newOperation) {
+    return new PartialHashBackup(newOperation, stamp, sizeBytes, point, origin, upTo, fileBytes);
+  }
+
+  PartialHashBackup at(long newUpTo, long newFileBytes) {
+    return new PartialHashBackup(operation, stamp, sizeBytes, point, origin, newUpTo, newFileBytes);
+  }
+
+  /**
+   * Whether there is evidence that the source is the same: its log session or its change stamp
+   * matches. Without evidence, only the same operation may resume (rule L10).
+   */
+  public boolean isOf(Message.OpenImage open) {
+    return sizeBytes == open.sizeBytes()
+        && stamp.equals(open.stamp())
+        && (stamp.known() || operation.equals(open.operation()));
+  }
+
+  public boolean leadsFrom(Recipe recipe) {
+    Cut cut = recipe.end();
+    return cut.gid() == point.gid() && cut.hasMark(point.mark());
+  }
+}

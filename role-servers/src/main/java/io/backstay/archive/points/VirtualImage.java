@@ -1,0 +1,151 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.diffs.DamagedDiffException;
+import io.backstay.archive.diffs.DiffLayer;
+import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.OpenImages;
+import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.Sidecar;
+import io.backstay.archive.images.StoredImage;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.Time;
+import io.backstay.transfer.Range;
+import io.backstay.wire.Message.ImageChunk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+
+/**
+ * Reads an image and its diffs as one image (rule X8). Blocks that the diffs fully cover are not
+ * read from the image. Hashes are computed from the combined data.
+ *
+ * <p>While an apply is writing some of these diffs into the image, the affected blocks and their
+ * checksums may be old or new. These checksums are therefore not verified, which is safe because
+ * all changed bytes are taken from the diffs.
+ */
+final class VirtualImage implements PointImage {
+  private final StoredImage image;
+  private final DiffLayer diffs;
+  private final OpenImages.Use use;
+  private final long sizeBytes;
+  private final Time time;
+
+  /**
+   * @param image closed together with this object, as are {@code diffs} and {@code use}
+   */
+  VirtualImage(StoredImage image, DiffLayer diffs, OpenImages.Use use, long sizeBytes, Time time) {
+    this.time = time;
+    this.image = image;
+    this.diffs = diffs;
+    this.use = use;
+    this.sizeBytes = sizeBytes;
+  }
+
+  @Override
+  public long sizeBytes() {
+    return sizeBytes;
+  }
+
+  @Override
+  public long nextData(long offset, long end) throws IOException {
+    try {
+      for (long at = offset; ; ) {
+        at = nextTouched(at, end);
+        if (at == end) return end;
+        // Skip zeroes in one step: a diff may discard a whole file system in one extent (rule G8).
+        long zeroes = diffs.endOfZeroes(at);
+        if (zeroes >= end) return end;
+        if (zeroes < at + ImageChunk.RANGE_BYTES) return at;
+        at = zeroes - zeroes % ImageChunk.RANGE_BYTES;
+      }
+    } catch (DamagedDiffException e) {
+      throw new CorruptImageException(offset, e.getMessage());
+    }
+  }
+
+  /** The first range that has data in the image or is changed by a diff. */
+  private long nextTouched(long offset, long end) throws IOException {
+    long held = Math.min(end, diffs.nextHeld(offset).orElse(end));
+    long endOfImage = Math.min(held, image.sizeBytes());
+    long stored = image.nextData(offset, endOfImage);
+    long data = stored < endOfImage ? stored : held;
+    return data == end ? end : Math.max(offset, data - data % ImageChunk.RANGE_BYTES);
+  }
+
+  @Override
+  public Range read(long offset, BufferPool.Lease lease) throws IOException {
+    boolean kept = false;
+    try {
+      int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
+      DiffLayer.Overlay overlay = diffs.over(offset, length);
+      if (overlay.isEmpty() && offset + length <= image.sizeBytes()) {
+        kept = true;
+        return image.read(offset, lease);
+      }
+      ByteBuffer bytes = lease.buffer().clear().limit(length);
+      try (DiffLayer.Fetch _ = overlay.fetch(time)) {
+        readStored(offset, bytes, overlay);
+      }
+      overlay.putInto(bytes);
+      Range range = Range.of(offset, bytes, lease);
+      kept = range instanceof Range.Chunk;
+      return range;
+    } catch (DamagedDiffException e) {
+      throw new CorruptImageException(offset, e.getMessage());
+    } finally {
+      if (!kept) lease.close();
+    }
+  }
+
+  @Override
+  public Optional<Sidecar.Entry> stored(long offset) throws IOException {
+    int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
+    boolean isImage =
+        offset + length <= image.sizeBytes()
+            && !use.isRewritten()
+            && diffs.over(offset, length).isEmpty();
+    return isImage ? image.stored(offset) : Optional.empty();
+  }
+
+  @Override
+  public void readBlock(long offset, ByteBuffer into) throws IOException {
+    try {
+      DiffLayer.Overlay overlay = diffs.over(offset, into.remaining());
+      readStored(offset, into, overlay);
+      overlay.putInto(into);
+      into.position(into.limit());
+    } catch (DamagedDiffException e) {
+      throw new CorruptImageException(offset, e.getMessage());
+    }
+  }
+
+  /** Reads the blocks that the diffs do not fully cover. */
+  private void readStored(long offset, ByteBuffer into, DiffLayer.Overlay overlay)
+      throws IOException {
+    int wanted = ~overlay.covered();
+    int unsure = unsure(offset, into.remaining(), overlay);
+    try {
+      image.readInto(offset, into, wanted, unsure);
+    } catch (CorruptImageException e) {
+      // A mismatch is not damage if an apply started rewriting these blocks during the read.
+      int unsureNow = unsure(offset, into.remaining(), overlay);
+      if (unsureNow == unsure) throw e;
+      image.readInto(offset, into, wanted, unsureNow);
+    }
+  }
+
+  private int unsure(long offset, int lengthBytes, DiffLayer.Overlay overlay) {
+    if (!use.isRewritten()) return 0;
+    // If the volume has grown, the apply makes the last block of the image longer.
+    boolean grows = sizeBytes > image.sizeBytes() && offset + lengthBytes > image.sizeBytes();
+    return grows ? ~0 : overlay.touched();
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (use;
+        diffs) {
+      image.close();
+    }
+  }
+}

@@ -1,0 +1,149 @@
+package io.backstay.storage.log;
+
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Time;
+import io.backstay.wlog.SuperSector;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.LongSupplier;
+
+/**
+ * The thread that makes checkpoints, so that old log can be overwritten (rule L4). Each step is
+ * durable before the next:
+ *
+ * <pre>
+ *   all log below L is applied
+ *   flush the data device
+ *   write the super sector with written = L: second copy, flush, first copy, flush
+ *   log below oldest may be overwritten
+ * </pre>
+ *
+ * <p>{@link LogRetention} computes {@code oldest}, which never exceeds {@code written}. Log that
+ * was sent and is already below {@code written} can be released without a new flush. The data
+ * device is flushed periodically, or earlier if the log is low on space, so a block that is often
+ * overwritten reaches the disk only once.
+ */
+final class Checkpointer implements Runnable {
+  private final Guard storing = new Guard();
+  private final Tail tail;
+  private final LogDevice log;
+  private final BlockDevice data;
+  private final LogRetention retention;
+  private final Duration interval;
+  private final Time time;
+  private volatile boolean stopped;
+
+  /**
+   * @param interval maximum time between two flushes of the data device
+   */
+  Checkpointer(
+      Tail tail,
+      LogDevice log,
+      BlockDevice data,
+      LogRetention retention,
+      Duration interval,
+      Time time) {
+    this.tail = tail;
+    this.log = log;
+    this.data = data;
+    this.retention = retention;
+    this.interval = interval;
+    this.time = time;
+  }
+
+  @Override
+  public void run() {
+    Gate wanted = tail.gates().room();
+    long due = time.nanos() + interval.toNanos();
+    try {
+      while (!stopped && tail.failure().isEmpty()) {
+        wanted.await(Duration.ofNanos(Math.max(0, due - time.nanos())));
+        if (stopped) return;
+        if (time.nanos() - due >= 0 || tail.position().wantsCheckpoint()) {
+          due = time.nanos() + interval.toNanos();
+          checkpoint();
+        } else {
+          releaseApplied();
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  void stop() {
+    stopped = true;
+    tail.gates().room().open();
+  }
+
+  void checkpoint() {
+    moveTo(tail::appliedLsid);
+  }
+
+  /** Releases log that is already on the data device and no longer needed. */
+  private void releaseApplied() {
+    moveTo(() -> log.stored().writtenLsid());
+  }
+
+  /** Does nothing after a device failure: a flush might succeed despite lost data (rule L4). */
+  private void moveTo(LongSupplier written) {
+    storing.lock();
+    try {
+      if (tail.failure().isEmpty()) moveTo(written.getAsLong());
+    } catch (IOException e) {
+      // The stored position is unchanged, so a restart replays the log from there (rule L4).
+      tail.fail(e);
+    } finally {
+      storing.unlock();
+    }
+  }
+
+  private void moveTo(long written) throws IOException {
+    SuperSector before = log.stored();
+    if (written != before.writtenLsid()) flushData();
+    int needed = LogRing.packBlocksMax(tail.memory().blocks()) + 1;
+    long oldest = retention.oldest(before.oldestLsid(), written, tail.position(), needed);
+    if (written != before.writtenLsid() || oldest != before.oldestLsid())
+      store(before.withLsids(oldest, written));
+  }
+
+  private void flushData() throws IOException {
+    tail.memory().doubt(TailMemory.Doubt.DATA);
+    data.flush();
+    tail.memory().settle(TailMemory.Doubt.DATA);
+  }
+
+  /** The super sector must be durable before any block below {@code oldest} is reused (rule L4). */
+  private void store(SuperSector sector) throws IOException {
+    log.store(sector);
+    tail.memory().written(sector.writtenLsid());
+    tail.released(sector.oldestLsid(), sector.writtenLsid());
+  }
+
+  /** Switches the log to a new session. All earlier log is already on the data device. */
+  void begin(SuperSector session) throws IOException {
+    try (var _ = storing.hold()) {
+      store(session);
+    }
+  }
+
+  /** Records the new size of the volume. The data device already has this size (rule L9). */
+  void grow(long sectors) throws IOException {
+    storing.lock();
+    try {
+      if (tail.failure().isPresent())
+        throw new IOException(
+            "a device failed before: " + tail.failure().get().getMessage(), tail.failure().get());
+      flushData();
+      log.store(log.stored().withVolumeSectors(sectors));
+    } catch (IOException e) {
+      // A failed flush may have lost data, and it is unknown which size is durable.
+      tail.fail(e);
+      throw e;
+    } finally {
+      storing.unlock();
+    }
+  }
+}

@@ -1,0 +1,78 @@
+package io.backstay.storage.log;
+
+import io.backstay.model.Cut;
+import io.backstay.model.Session;
+import io.backstay.seam.Gate;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * Supplies a volume's cuts, in order, to the log sender (rule X1).
+ *
+ * <p>Log is released only up to a cut that was sent. So after a restart, all log up to the oldest
+ * stored cut counts as sent.
+ */
+public final class CutFeed {
+  private final Cuts cuts;
+  private final Cutter cutter;
+  private final Tail tail;
+
+  CutFeed(Cuts cuts, Cutter cutter, Tail tail) {
+    this.cuts = cuts;
+    this.cutter = cutter;
+    this.tail = tail;
+  }
+
+  /** The current session. Empty if no log is kept for an archive. */
+  public Optional<Session> session() {
+    return cuts.isProtecting() ? Optional.of(cuts.session()) : Optional.empty();
+  }
+
+  /** The first cut to send. Earlier log was already sent or belongs to an earlier session. */
+  public Optional<Cut> oldest() {
+    return cuts.oldest();
+  }
+
+  /** The next cut. Empty if there is none yet, or if {@code cut} is not in the current session. */
+  public Optional<Cut> after(Cut cut) throws IOException {
+    return cuts.after(cut);
+  }
+
+  /** The highest gid ever issued for this volume. */
+  public Optional<Long> lastGid() {
+    return cuts.lastGid();
+  }
+
+  /** Whether another server's cut is newer than ours, or differs from our cut with that gid. */
+  public boolean lacks(Cut known) throws IOException {
+    return cuts.lacks(known);
+  }
+
+  /**
+   * Called if this server was rolled back to an older state (rule P3). From now on, no cuts are
+   * made and no log is sent. Durable on return.
+   *
+   * @param found describes how much of this session's log exists on other servers
+   */
+  public void markRolledBack(int session, String found) throws IOException {
+    cutter.endWith(() -> cuts.markRolledBack(session, found, tail.mark().time()));
+  }
+
+  /** A gate that opens when there are new cuts. */
+  public Gate recorded() {
+    return cutter.recorded();
+  }
+
+  /**
+   * Evidence that nothing was written after a cut (rule M4).
+   *
+   * @return the end of the idle period, measured by the same clock as the cut; empty if there were
+   *     writes
+   */
+  public Optional<Instant> quietSince(Cut cut) {
+    if (tail.position().latest() != cut.lsid()) return Optional.empty();
+    Mark mark = tail.mark();
+    return mark.lsid() == cut.lsid() ? Optional.of(cut.shown(mark.time())) : Optional.empty();
+  }
+}

@@ -1,0 +1,96 @@
+package io.backstay.storage.log;
+
+import io.backstay.model.OnLogFull;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides how much of the log is kept.
+ *
+ * <pre>
+ *   local session      log that is not on the data device yet              (rule M2)
+ *   protected session  also log that was not released yet                  (rules L4, M2)
+ *   log is full        overflow: continue as in a local session; or
+ *                      block: keep the log, and clients wait               (rule L6)
+ * </pre>
+ */
+final class LogRetention {
+  private static final Logger LOG = LoggerFactory.getLogger(LogRetention.class);
+
+  /** The log counts as full when less than 1/n is free, so it is discarded before clients block. */
+  private static final int RESERVE_PARTS = 32;
+
+  private final String volume;
+  private final Cuts cuts;
+  private final Cutter cutter;
+  private final Time time;
+  private volatile OnLogFull onFull;
+  private volatile long released;
+
+  LogRetention(String volume, Cuts cuts, Cutter cutter, OnLogFull onFull, Time time) {
+    this.volume = volume;
+    this.cuts = cuts;
+    this.cutter = cutter;
+    this.onFull = onFull;
+    this.time = time;
+  }
+
+  void onFull(OnLogFull now) {
+    onFull = now;
+  }
+
+  /** Log below this lsid is not needed any more. */
+  void release(long lsid) {
+    released = Math.max(released, lsid);
+  }
+
+  /**
+   * Computes the new {@code oldest} for the given {@code written}. If log is discarded, the loss is
+   * recorded durably before this method returns.
+   *
+   * @param stored the current {@code oldest}
+   * @param needed number of free blocks needed by waiting writers
+   */
+  long oldest(long stored, long written, LogPosition now, long needed) {
+    if (!cuts.isProtecting()) return written;
+    long wanted = forgetCuts(stored, Math.max(stored, Math.min(released, written)));
+    long free = now.capacityBlocks() - (now.latest() - wanted);
+    boolean full = free < Math.max(needed, now.capacityBlocks() / RESERVE_PARTS);
+    if (!full || wanted == written || onFull == OnLogFull.BLOCK) return wanted;
+    return giveUp(wanted, written);
+  }
+
+  /** Drops the cuts below {@code wanted} and returns that lsid, or {@code stored} on failure. */
+  private long forgetCuts(long stored, long wanted) {
+    try {
+      cuts.forgetBelow(wanted);
+      return wanted;
+    } catch (IOException e) {
+      LOG.error(
+          "volume {}: no log space can be freed until the cuts are readable again: {}",
+          volume,
+          e.toString());
+      return stored;
+    }
+  }
+
+  private long giveUp(long wanted, long written) {
+    try {
+      cutter.endWith(() -> cuts.overflow(wanted, time.now()));
+      LOG.error(
+          "volume {}: its log is full. {} blocks starting at lsid {} were discarded before"
+              + " they reached an archive. The volume is not protected until the next hash or full"
+              + " backup",
+          volume,
+          written - wanted,
+          wanted);
+      return written;
+    } catch (IOException e) {
+      LOG.error(
+          "volume {}: its log is full, and the overflow could not be recorded yet", volume, e);
+      return wanted;
+    }
+  }
+}

@@ -1,0 +1,183 @@
+package io.backstay.storage.log;
+
+import io.backstay.wlog.LogLayout;
+import io.backstay.wlog.PackHeader;
+import java.util.Optional;
+
+/**
+ * Computes the position of the next record in the log. Tracks positions in the ring only and does
+ * not access the device.
+ *
+ * <p>The log is an endless sequence of blocks of 4 KiB, numbered by <i>lsid</i>. The device holds a
+ * window of that sequence, each block at {@code lsid mod ringBlocks}:
+ *
+ * <pre>
+ *        oldest           written             durable            latest
+ *          |  kept for the  |  redone after a   |  in the tail     |     room      |  always zero or
+ *   -------+  backup        +  loss of power    +  only            +---------------+  of an older lap
+ *          |                |                   |                  |               |
+ *          |<------------ at most ringBlocks - tailBlocks ------------------------>|<- tailBlocks ->|
+ * </pre>
+ *
+ * <p>Blocks come in <i>packs</i>: a header of one block, then the data of its records. A pack takes
+ * at most {@link #PACK_BLOCKS_MAX} blocks (rule M1) and {@link #PACK_RECORDS_MAX} records. A pack
+ * may wrap at the end of the ring, but a record's data may not; in that case a padding record fills
+ * the rest of the lap. A pack is <i>open</i> until it has to be written. An open pack has a
+ * position, but no header yet.
+ *
+ * <p>The last {@code tailBlocks} blocks of the ring always stay free (rule L5): a power failure
+ * loses at most that many blocks of log, and recovery overwrites that many blocks after the end of
+ * the log with zeroes.
+ *
+ * <p>Not thread-safe: {@link Tail} guards it.
+ */
+final class LogRing {
+
+  /** Minimum ratio of ring size to tail size. Space for one tail is always kept free. */
+  static final int RING_TAILS_MIN = 4;
+
+  /** 4 MiB, including the header. */
+  static final int PACK_BLOCKS_MAX = 1024;
+
+  /** Number of records that fit into a header of 4 KiB. */
+  static final int PACK_RECORDS_MAX = PackHeader.recordsMax(LogLayout.LOG_BLOCK);
+
+  /** Longer writes are split into records of this size (rule L7). */
+  static final int RECORD_BYTES_MAX = 1 << 20;
+
+  /** The longest range of one discard record. Longer ranges are split. */
+  static final long DISCARD_BYTES_MAX = 1L << 30;
+
+  private final LogLayout layout;
+  private final long ringBlocks;
+  private final int tailBlocks;
+  private final int packBlocksMax;
+  private long oldest;
+  private long written;
+  private long latest;
+  private Optional<OpenPack> open = Optional.empty();
+
+  private static final class OpenPack {
+    final long lsid;
+    int records;
+    boolean padded;
+
+    OpenPack(long lsid) {
+      this.lsid = lsid;
+    }
+  }
+
+  /**
+   * The position of a record.
+   *
+   * @param newPack whether the record starts a new pack
+   * @param paddingBlocks blocks of padding in front of it, 0 for none
+   */
+  record Place(long pack, boolean newPack, long paddingLsid, int paddingBlocks, long lsid) {}
+
+  /**
+   * @param ringBlocks at least four times the tail
+   */
+  LogRing(long ringBlocks, int tailBlocks, long oldest, long written, long latest) {
+    if (ringBlocks < (long) RING_TAILS_MIN * tailBlocks) {
+      throw new IllegalArgumentException(
+          "a ring of %d blocks with a tail of %d: the ring must be at least %d times as large as the tail"
+              .formatted(ringBlocks, tailBlocks, RING_TAILS_MIN));
+    }
+    if (oldest > written || written > latest || latest - oldest > ringBlocks - tailBlocks) {
+      throw new IllegalArgumentException(
+          "the log positions (oldest %d, written %d, latest %d) do not fit a ring of %d blocks with a tail of %d"
+              .formatted(oldest, written, latest, ringBlocks, tailBlocks));
+    }
+    this.layout = new LogLayout(LogLayout.LOG_BLOCK, 0, ringBlocks);
+    this.ringBlocks = ringBlocks;
+    this.tailBlocks = tailBlocks;
+    this.packBlocksMax = packBlocksMax(tailBlocks);
+    this.oldest = oldest;
+    this.written = written;
+    this.latest = latest;
+  }
+
+  /** A pack takes at most a quarter of the tail. */
+  static int packBlocksMax(int tailBlocks) {
+    return Math.min(PACK_BLOCKS_MAX, tailBlocks / 4);
+  }
+
+  /** Maximum size of one record: half a pack (rule L7). */
+  static int recordBytesMax(int tailBlocks) {
+    return Math.min(RECORD_BYTES_MAX, packBlocksMax(tailBlocks) / 2 * LogLayout.LOG_BLOCK);
+  }
+
+  static int blocksFor(long lengthBytes) {
+    return (int) ((lengthBytes + LogLayout.LOG_BLOCK - 1) / LogLayout.LOG_BLOCK);
+  }
+
+  /**
+   * The position for a record with this many data blocks.
+   *
+   * @param dataBlocks 0 for a discard
+   */
+  Place place(int dataBlocks) {
+    if (open.isPresent()) {
+      OpenPack pack = open.get();
+      int padding = padding(latest, dataBlocks);
+      int records = pack.records + (padding > 0 ? 2 : 1);
+      long blocks = latest + padding + dataBlocks - pack.lsid;
+      boolean fits =
+          records <= PACK_RECORDS_MAX && blocks <= packBlocksMax && !(padding > 0 && pack.padded);
+      if (fits) return new Place(pack.lsid, false, latest, padding, latest + padding);
+    }
+    long first = latest + 1;
+    int padding = padding(first, dataBlocks);
+    return new Place(latest, true, first, padding, first + padding);
+  }
+
+  private int padding(long lsid, int dataBlocks) {
+    return (int) layout.paddingBlocks(lsid, dataBlocks);
+  }
+
+  /** Whether the blocks up to this lsid are free (rules L5, L6). */
+  boolean hasRoom(long endLsid) {
+    return endLsid - oldest <= ringBlocks - tailBlocks;
+  }
+
+  void take(Place place, int dataBlocks) {
+    if (place.newPack()) open = Optional.of(new OpenPack(place.pack()));
+    OpenPack pack = open.orElseThrow();
+    pack.records += place.paddingBlocks() > 0 ? 2 : 1;
+    pack.padded |= place.paddingBlocks() > 0;
+    latest = place.lsid() + dataBlocks;
+  }
+
+  /** Closes the open pack. The next record starts a new one. */
+  void closePack() {
+    open = Optional.empty();
+  }
+
+  /**
+   * Frees the log space below {@code oldest}. Call only after these positions are durable in the
+   * super sector.
+   */
+  void release(long newOldest, long newWritten) {
+    if (newOldest < oldest || newWritten < written || newOldest > newWritten || newWritten > latest)
+      throw new IllegalArgumentException(
+          "cannot move to oldest %d, written %d from oldest %d, written %d, latest %d"
+              .formatted(newOldest, newWritten, oldest, written, latest));
+    oldest = newOldest;
+    written = newWritten;
+  }
+
+  /** The next free lsid. */
+  long latest() {
+    return latest;
+  }
+
+  LogPosition position(long durable, boolean full) {
+    return new LogPosition(oldest, written, durable, latest, capacityBlocks(), full);
+  }
+
+  /** The maximum length of the log, in blocks. */
+  long capacityBlocks() {
+    return ringBlocks - tailBlocks;
+  }
+}

@@ -1,0 +1,110 @@
+package io.backstay.storage.log;
+
+import io.backstay.seam.Gate;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The thread that makes the log durable. One write and one flush serve all requests that are
+ * waiting at that moment (rule L3). Requests that arrive later are served by the next flush.
+ *
+ * <pre>
+ *   take the complete packs, and close the open one
+ *   put their headers before their data, in the tail
+ *   write them to the ring, directly from the tail
+ *   flush
+ *   report to the tail: waiting requests are answered, the applier may continue
+ * </pre>
+ *
+ * <p>If a client flushes after each write, the first three steps are done before its flush arrives.
+ */
+final class LogWriter implements Runnable {
+  /** How long writes are batched if no client is waiting for a flush. This adds no latency. */
+  private static final Duration GATHER = Duration.ofMillis(20);
+
+  private static final Duration IDLE = Duration.ofSeconds(10);
+  private static final int WRITE_BLOCKS_MAX = 2 * LogRing.PACK_BLOCKS_MAX;
+
+  private final Tail tail;
+  private final LogDevice log;
+  private final Cutter cutter;
+  private final Headers headers;
+  private final Gate work;
+
+  /** Written to the device, but not flushed. */
+  private final List<PackQueue.Batch> written = new ArrayList<>();
+
+  /**
+   * Whether the last client request was a flush. If so, the next write will probably be flushed
+   * too, so it is written to the log immediately.
+   */
+  private boolean ahead;
+
+  /**
+   * @param cutter receives all durable packs
+   */
+  LogWriter(Tail tail, LogDevice log, Cutter cutter) {
+    this.tail = tail;
+    this.log = log;
+    this.cutter = cutter;
+    this.headers = new Headers(tail.memory(), () -> log.stored().salt());
+    this.work = tail.gates().log();
+  }
+
+  @Override
+  public void run() {
+    try {
+      while (!tail.isStoppedAndWritten()) {
+        WriteUrgency demand = tail.demand();
+        switch (demand) {
+          case NONE -> work.await(IDLE);
+          case SOON -> {
+            if (ahead) writeNext();
+            else if (!work.await(GATHER)) commit();
+          }
+          case FLUSH, NOW -> commit();
+        }
+        if (demand != WriteUrgency.NONE) ahead = demand == WriteUrgency.FLUSH;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (IOException e) {
+      // A failed flush is never retried: the retry would succeed even though data was lost. After a
+      // restart, the log is rewritten and verified (rule L3).
+      tail.fail(e);
+    }
+  }
+
+  private void commit() throws IOException {
+    writeNext();
+    if (written.isEmpty()) return;
+    log.flush();
+    for (PackQueue.Batch batch : written) {
+      tail.durable(batch);
+      cutter.durable(batch.packs());
+    }
+    written.clear();
+  }
+
+  private void writeNext() throws IOException {
+    Optional<PackQueue.Batch> next = tail.take();
+    if (next.isEmpty()) return;
+    PackQueue.Batch batch = next.get();
+    for (PackQueue.Pack pack : batch.packs()) headers.put(pack.lsid(), pack.entries());
+    write(tail.memory(), log, batch.lsid(), batch.endLsid());
+    written.add(batch);
+  }
+
+  /** The data is not durable until it is flushed. */
+  static void write(TailMemory memory, LogDevice log, long from, long to) throws IOException {
+    for (long lsid = from; lsid < to; ) {
+      int contiguous = Math.min(memory.contiguousBlocks(lsid), WRITE_BLOCKS_MAX);
+      int count = (int) Math.min(to - lsid, contiguous);
+      log.write(lsid, memory.blocks(lsid, count));
+      lsid += count;
+    }
+  }
+}

@@ -1,0 +1,432 @@
+package io.backstay.storage.log;
+
+import io.backstay.model.Cut;
+import io.backstay.model.OnLogFull;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Session;
+import io.backstay.nbd.Errno;
+import io.backstay.nbd.Export;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Time;
+import io.backstay.wlog.LogLayout;
+import io.backstay.wlog.SessionUuid;
+import io.backstay.wlog.SuperSector;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * A volume with a write log. The path of a write:
+ *
+ * <pre>
+ *   client --- write ---> Tail: reserves log space, data in shared memory
+ *          <-- done -----   survives this process, all reads see it         (rules L1, L2)
+ *   LogWriter: pack headers, one write to the log device, one flush                 (rule L3)
+ *          <-- done -----   answers flush requests
+ *   Applier: writes to the data device in log order, then frees the tail            (rule L4)
+ *   Checkpointer: flushes the data device; older log may be overwritten             (rule L4)
+ *   Cutter: gives a gid and a time to a position in the durable log                 (rule M1)
+ * </pre>
+ *
+ * <p>A read takes the newest data from the tail and the rest from the data device, never from the
+ * log. {@link Opening} describes how a volume is opened after a crash.
+ *
+ * <p>The methods of {@link Export} never block, and respond with an NBD error code.
+ */
+public final class LoggedVolume implements Export {
+  /** The file in the volume's directory that stores the {@link LogState}. A second copy is kept. */
+  public static final String STATE_FILE = "log-state";
+
+  /** The file in the volume's directory that stores its sessions and cuts. */
+  public static final String CUTS_FILE = CutsFile.NAME;
+
+  private final VolumeParts parts;
+  private final Tail tail;
+  private final LogDevice log;
+  private final BlockDevice data;
+  private final LogState state;
+  private final Cuts cuts;
+  private final Cutter cutter;
+  private final LogRetention retention;
+  private final Checkpointer checkpointer;
+  private final SessionSwitch sessions;
+  private final Growth growth;
+  private final VolumeReads reads;
+
+  /** Only one session can start at a time. Cuts and resizes are blocked in the meantime. */
+  private final ReentrantLock sessionLock = new ReentrantLock();
+
+  /** Allows one resize at a time, so that clients never use a part that is still being zeroed. */
+  private final ReentrantLock resizing = new ReentrantLock();
+
+  /** Acquire after the session lock, because starting a session waits until all log is applied. */
+  private final ReentrantLock applying = new ReentrantLock();
+
+  private final Time time;
+  private final List<Thread> threads = new ArrayList<>();
+
+  private LoggedVolume(VolumeParts parts, Opening.Opened opened) {
+    this.parts = parts;
+    this.tail = opened.tail();
+    this.log = opened.log();
+    this.data = opened.data();
+    this.state = opened.state();
+    this.time = parts.time();
+    this.cuts = opened.cuts();
+    LogSettings settings = parts.settings();
+    this.cutter = new Cutter(parts.volume(), tail, cuts, opened.clock(), settings, this::sizeBytes);
+    this.retention = new LogRetention(parts.volume(), cuts, cutter, settings.onFull(), time);
+    this.checkpointer =
+        new Checkpointer(tail, log, data, retention, settings.checkpointInterval(), time);
+    this.sessions = new SessionSwitch(parts, opened, cutter, checkpointer);
+    this.growth = new Growth(parts.volume(), log, data, checkpointer);
+    this.reads = new VolumeReads(parts.volume(), tail, data, time);
+  }
+
+  /**
+   * Creates the log of a new volume on its log device, and discards any older log there. The data
+   * device and the log device must exist.
+   *
+   * @param sizeBytes the volume size, a multiple of 4096
+   */
+  public static void format(VolumeParts parts, long sizeBytes) throws IOException {
+    SuperSector sector = LogDevice.format(parts, sizeBytes);
+    Cuts.create(parts.directory(), sector.uuid(), sector.oldestLsid());
+  }
+
+  /**
+   * Like {@link #format}, for data that is older than the backups (rule P3). Backups are suspended
+   * until an operator decides.
+   *
+   * @param found describes the data that exists on other servers but not on this device
+   */
+  public static void formatOld(VolumeParts parts, long sizeBytes, String found) throws IOException {
+    format(parts, sizeBytes);
+    Cuts cuts = Cuts.open(parts.directory(), parts.time().random());
+    try {
+      cuts.markRolledBack(cuts.session().number(), found, parts.time().now());
+    } finally {
+      cuts.close();
+    }
+  }
+
+  /** Opens the volume as described in {@link Opening}. On return, it is ready to serve clients. */
+  public static LoggedVolume open(VolumeParts parts, boolean lossAccepted) throws IOException {
+    LoggedVolume volume = new LoggedVolume(parts, Opening.open(parts, lossAccepted));
+    volume.begin("log-writer", new LogWriter(volume.tail, volume.log, volume.cutter));
+    volume.begin("applier", new Applier(volume.tail, volume.data, volume.applying));
+    volume.begin("checkpointer", volume.checkpointer);
+    volume.begin("cutter", volume.cutter);
+    return volume;
+  }
+
+  private void begin(String name, Runnable body) {
+    threads.add(time.forkPlatform(parts.volume() + "/" + name, body));
+  }
+
+  /**
+   * Stops cleanly: all data is durable on the data device, and the memory of the tail is released.
+   * New requests get an error.
+   *
+   * @throws IOException if a device has failed; the next startup examines the damage
+   */
+  public void stop() throws IOException, InterruptedException {
+    stop(_ -> {});
+  }
+
+  /** Called with the data device after all log is applied, and before the device is closed. */
+  public interface Ending {
+    void with(BlockDevice data) throws IOException;
+  }
+
+  /** Like {@link #stop()}, but also runs a final step. */
+  public void stop(Ending ending) throws IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      stopAlone(ending);
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  private void stopAlone(Ending ending) throws IOException, InterruptedException {
+    tail.stop();
+    checkpointer.stop();
+    cutter.stop();
+    for (Thread thread : threads) thread.join();
+    cutter.finish();
+    checkpointer.checkpoint();
+    cuts.close();
+    Optional<IOException> failure = tail.failure();
+    try (log;
+        data) {
+      if (failure.isPresent())
+        throw new IOException(
+            parts.volume() + " was not stopped cleanly: " + failure.get().getMessage(),
+            failure.get());
+      ending.with(data);
+      Opening.states(parts).publish(state.asClosed());
+      parts.memories().delete(state.tail());
+    }
+  }
+
+  /** The error, if a device has failed. */
+  public Optional<IOException> failure() {
+    return tail.failure();
+  }
+
+  /** The positions of the log, in blocks of 4 KiB. */
+  public LogPosition position() {
+    return tail.position();
+  }
+
+  /** Whether clients are writing, or just wrote, faster than the log device can handle. */
+  public boolean isPressed() {
+    return tail.pressure().isOn();
+  }
+
+  /** Returns a reader that can be used while the log is being written. */
+  public LogExtract extract() {
+    return new LogExtract(log, tail::position);
+  }
+
+  /** A view of the live volume for a backup to read. The backup must make a cut first. */
+  public BlockDevice liveImage() {
+    return new LiveImage(this, reads, tail, data.alignmentBytes());
+  }
+
+  /**
+   * Takes a snapshot that contains all acknowledged writes. The snapshot is durable on return.
+   *
+   * @param operation the requesting operation: a retry gets the same snapshot (rule K3)
+   * @throws RefusedException {@code not-protected} if no archive receives the log
+   */
+  public Cut snapshot(Optional<String> label, Optional<String> operation)
+      throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      Optional<Cut> known = operation.flatMap(cuts::madeBy);
+      return known.isPresent() ? known.get() : cutter.cut(true, label, operation);
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  /** Like {@link #snapshot}, but the point is for a transfer or backup and may be merged away. */
+  public Cut cut() throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      return cutter.cut(false, Optional.empty(), Optional.empty());
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  /** Starts tracking which ranges are written. */
+  public WrittenRanges watch() {
+    return tail.watch();
+  }
+
+  /**
+   * Makes a cut and reads the volume as it was at that cut. Clients may write meanwhile, but their
+   * writes stay in the tail, so the read must be quick (rule P13).
+   */
+  public <T> T atCut(CutImage.Reading<T> reading)
+      throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    applying.lock();
+    try {
+      Cut cut = cutter.cut(false, Optional.empty(), Optional.empty());
+      return reading.read(cut, new CutImage(tail, data, cut.lsid()));
+    } finally {
+      applying.unlock();
+      sessionLock.unlock();
+    }
+  }
+
+  /** The feed from which the log's sender reads the cuts. */
+  public CutFeed feed() {
+    return new CutFeed(cuts, cutter, tail);
+  }
+
+  /**
+   * Starts a session whose log is sent to an archive. Clients can keep writing. The session is
+   * durable when this returns. Idempotent.
+   *
+   * @param number greater than the numbers of all earlier sessions
+   * @param firstGid gid of the session's first cut; greater than all earlier gids
+   */
+  public Session openSession(int number, SessionUuid uuid, long firstGid)
+      throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      return sessions.open(number, uuid, Optional.of(firstGid));
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  /** Starts a local session: the existing log is discarded, and archives receive no further log. */
+  public Session reset() throws RefusedException, IOException, InterruptedException {
+    return reset(Integer.MAX_VALUE);
+  }
+
+  /** Like {@link #reset()}, but does nothing if a higher-numbered session has since started. */
+  public Session reset(int number) throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      Session now = cuts.session();
+      if (now.number() > number) return now;
+      return sessions.open(now.number() + 1, Opening.newSession(parts), Optional.empty());
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  /** The current session, its cuts, and whether its log was discarded. */
+  public LogHistory history() {
+    return cuts.history();
+  }
+
+  /** Log below this lsid was sent and is not needed any more (rule L4). */
+  public void release(long lsid) {
+    retention.release(lsid);
+    tail.gates().room().open();
+  }
+
+  /** Changes the cut interval and what happens when the log is full. */
+  public void keepLog(Duration cutInterval, OnLogFull onFull) {
+    cutter.every(cutInterval);
+    retention.onFull(onFull);
+    tail.gates().room().open();
+  }
+
+  /**
+   * Extends the volume's file to at least this length, without changing the volume size.
+   *
+   * @throws RefusedException {@code unsupported} if the file cannot be extended
+   */
+  public void lengthenData(long bytes) throws RefusedException, IOException {
+    growth.lengthenData(bytes);
+  }
+
+  /**
+   * Extends the volume with zeroes while clients use it. The new size is durable when this returns.
+   * If the volume already has this size, nothing happens.
+   *
+   * @param newSizeBytes a multiple of 4096
+   * @throws RefusedException {@code would-shrink}, or {@code too-small} if the data device is
+   *     smaller
+   */
+  public void resize(long newSizeBytes) throws RefusedException, IOException, InterruptedException {
+    resizing.lockInterruptibly();
+    try {
+      // Cuts stay enabled during this step, because zeroing a block device can take a long time.
+      growth.clear(newSizeBytes);
+      boolean grows = newSizeBytes > sizeBytes();
+      recordSize(newSizeBytes);
+      cutAtSize(grows);
+    } finally {
+      resizing.unlock();
+    }
+  }
+
+  /**
+   * Makes a cut with the new size. Otherwise, an idle volume would get no cut for a long time, and
+   * all restorable points would have the old size.
+   */
+  private void cutAtSize(boolean grew) throws IOException, InterruptedException {
+    boolean isTold =
+        cuts.newest().flatMap(Cut::volumeBytes).map(bytes -> bytes == sizeBytes()).orElse(!grew);
+    if (isTold || !cuts.isProtecting()) return;
+    try {
+      cut();
+    } catch (RefusedException e) {
+      // The log was discarded in the meantime, or the volume is stopping, so no point is expected.
+    }
+  }
+
+  private void recordSize(long newSizeBytes) throws IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      growth.record(newSizeBytes);
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  @Override
+  public String name() {
+    return parts.volume();
+  }
+
+  @Override
+  public Optional<Long> born() {
+    return Optional.of(parts.born());
+  }
+
+  @Override
+  public String description() {
+    return "Backstay volume " + parts.volume();
+  }
+
+  @Override
+  public long sizeBytes() {
+    return growth.sizeBytes();
+  }
+
+  @Override
+  public boolean readOnly() {
+    return false;
+  }
+
+  @Override
+  public int blockBytesMin() {
+    return LogLayout.SECTOR_BYTES;
+  }
+
+  @Override
+  public int read(long offset, ByteBuffer into, Answer answer) {
+    return reads.read(offset, into, answer);
+  }
+
+  @Override
+  public int write(
+      long offset, List<ByteBuffer> bytes, int lengthBytes, boolean durable, Answer answer) {
+    return tail.append(ClientWrite.write(offset, lengthBytes, bytes, durable, answer));
+  }
+
+  @Override
+  public int flush(Answer answer) {
+    return tail.flush(Long.MAX_VALUE, answer);
+  }
+
+  @Override
+  public int trim(long offset, long lengthBytes, boolean durable, Answer answer) {
+    return tail.append(ClientWrite.discard(offset, lengthBytes, durable, answer));
+  }
+
+  @Override
+  public int zeroes(
+      long offset,
+      long lengthBytes,
+      boolean keepSpace,
+      boolean onlyIfFast,
+      boolean durable,
+      Answer answer) {
+    if (!keepSpace) return tail.append(ClientWrite.discard(offset, lengthBytes, durable, answer));
+    if (onlyIfFast) return Errno.ENOTSUP;
+    // The log has no record type for zeroes that stay allocated, so zeroes are written as data.
+    return tail.append(ClientWrite.zeroes(offset, lengthBytes, durable, answer));
+  }
+
+  @Override
+  public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
+    reads.extents(offset, lengthBytes, into);
+    return DONE;
+  }
+}

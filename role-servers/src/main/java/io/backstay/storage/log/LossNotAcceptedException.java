@@ -1,0 +1,21 @@
+package io.backstay.storage.log;
+
+import java.io.IOException;
+
+/**
+ * Acknowledged writes may be lost. The volume is served again when an operator has accepted this
+ * loss, or when the missing files are restored (rules L2, M1).
+ */
+public abstract sealed class LossNotAcceptedException extends IOException
+    permits TailMissingException,
+        TailDamagedException,
+        LogTooShortException,
+        LogOlderException,
+        DamagedCutsException,
+        OldCutsException {
+  private static final long serialVersionUID = 1;
+
+  LossNotAcceptedException(String message) {
+    super(message);
+  }
+}

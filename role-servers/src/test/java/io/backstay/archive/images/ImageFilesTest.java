@@ -1,0 +1,29 @@
+package io.backstay.archive.images;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.Directory;
+import io.backstay.twin.MemoryDisk;
+import java.time.Instant;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class ImageFilesTest {
+  /**
+   * A backup that starts right after another one creates its files while unneeded files are being
+   * deleted. Regression test: its point was listed as restorable, but its data was gone.
+   */
+  @Test
+  void theFilesOfABackupThatHasJustStartedAreNotDeleted() throws Exception {
+    Directory directory = new MemoryDisk().directory("/volume");
+    for (String name : new String[] {"image-000001.raw", "image-000002.raw", "image-000003.raw"})
+      directory.append(name).close();
+    PartialImage second =
+        new PartialImage(
+            2, "run", 4096, ChangeStamp.UNKNOWN, 0, 0, Instant.EPOCH, Optional.empty(), 0L);
+    ArchiveVolume before = ArchiveVolume.unknown("vol0").begin(second);
+    assertThat(ImageFiles.deleteUnnamed(directory, before)).containsExactly("image-000001.raw");
+    assertThat(directory.list()).containsExactly("image-000002.raw", "image-000003.raw");
+  }
+}

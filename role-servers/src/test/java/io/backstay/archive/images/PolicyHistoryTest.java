@@ -1,0 +1,107 @@
+package io.backstay.archive.images;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.archive.images.PolicyHistory.Replaced;
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.RequestingRun;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Work;
+import io.backstay.volume.Ledger;
+import io.backstay.volume.LedgerEntry;
+import io.backstay.wire.Cbor;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** Replaced policies and acknowledgements do not depend on the ledger (rules G11, U13 and U14). */
+class PolicyHistoryTest {
+  private static final ArchiveVolume NEW = ArchiveVolume.unknown("vol0");
+
+  private static Instant day(int day) {
+    return Instant.parse("2027-01-01T00:00:00Z").plus(Duration.ofDays(day));
+  }
+
+  private static Optional<RetentionPolicy> last(int count) {
+    return Optional.of(new RetentionPolicy(count, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC));
+  }
+
+  @Test
+  void aPolicyThatIsReplacedAfterFiveYearsWaitsSevenDays() throws Exception {
+    ArchiveVolume volume = NEW.keeping(last(100), day(0)).keeping(last(2), day(1825));
+    PolicyHistory stored = Cbor.read(Cbor.write(volume), ArchiveVolume.class).policies();
+    assertThat(stored.lastSet()).contains(day(1825));
+    assertThat(stored.waiting(day(1831))).containsExactly(new Replaced(last(100), day(1832)));
+    assertThat(stored.waiting(day(1832))).isEmpty();
+  }
+
+  @Test
+  void theFirstPolicyDoesNotWaitUnlessKeepAllWasChosen() {
+    assertThat(NEW.keeping(last(2), day(0)).policies().replaced()).isEmpty();
+    assertThat(NEW.sharing(last(2).get(), day(0)).policies().replaced()).isEmpty();
+    ArchiveVolume chosen = NEW.keeping(Optional.empty(), day(0)).keeping(last(2), day(90));
+    assertThat(chosen.policies().replaced())
+        .containsExactly(new Replaced(Optional.empty(), day(97)));
+  }
+
+  @Test
+  void settingAPolicyAgainDoesNotPostponeItsFirstRun() {
+    ArchiveVolume volume = NEW.keeping(last(2), day(0)).keeping(last(2), day(5));
+    assertThat(volume.policies().automaticFrom()).contains(day(1).minus(Duration.ofHours(1)));
+    assertThat(volume.policies().replaced()).isEmpty();
+    assertThat(volume.keeping(Optional.empty(), day(6)).policies().automaticFrom()).isEmpty();
+  }
+
+  @Test
+  void twoSharedPoliciesForOneVolumeProtectEachOthersPoints() {
+    ArchiveVolume volume = NEW;
+    for (int day = 0; day < 100; day++)
+      volume = volume.sharing(last(100).get(), day(day)).sharing(last(2).get(), day(day));
+    assertThat(volume.policies().waiting(day(100)))
+        .extracting(Replaced::policy)
+        .containsExactly(last(100), last(2));
+  }
+
+  @Test
+  void manyChangesCannotPushOutAPolicy() {
+    ArchiveVolume volume = NEW.keeping(last(1000), day(0));
+    for (int i = 1; i < 100; i++) volume = volume.keeping(last(i), day(1));
+    assertThat(volume.policies().waiting(day(7)))
+        .hasSize(PolicyHistory.REPLACED_MAX)
+        .contains(new Replaced(Optional.empty(), day(8)));
+  }
+
+  @Test
+  void metadataFromAnOlderBuildKeepsItsLedgerEntries() throws Exception {
+    List<LedgerEntry> entries = List.of(set(last(2), day(20)), set(last(100), day(0)));
+    ArchiveVolume volume =
+        NEW.keeping(last(2), day(20)).with(new Ledger(0, entries, List.of(), List.of()));
+    Map<?, ?> older = Cbor.read(Cbor.write(volume), Map.class);
+    assertThat(older.remove("policies")).isNotNull();
+    assertThat(Cbor.read(Cbor.write(older), ArchiveVolume.class).with(Ledger.EMPTY).policies())
+        .isEqualTo(
+            new PolicyHistory(
+                Optional.of(day(20)),
+                Optional.empty(),
+                Optional.empty(),
+                List.of(new Replaced(last(100), day(27)))));
+  }
+
+  private static LedgerEntry set(Optional<RetentionPolicy> policy, Instant at) {
+    return new LedgerEntry(
+        at + "/set",
+        new Work.SetRetention(policy, Optional.empty()),
+        0,
+        RequestingRun.NOBODY,
+        State.DONE,
+        LedgerEntry.Progress.NONE,
+        at,
+        at,
+        Optional.empty(),
+        Optional.empty());
+  }
+}

@@ -1,0 +1,239 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.Generations;
+import io.backstay.chain.Snap;
+import io.backstay.diff.SortedDiffWriter;
+import io.backstay.model.Compression;
+import io.backstay.model.Cut;
+import io.backstay.model.Hold;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Session;
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Time;
+import io.backstay.volume.VolumeStore;
+import io.backstay.wdiff.DiffRecord.Kind;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wlog.SessionUuid;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.stream.LongStream;
+
+/**
+ * Writes the files that an archive would have for a logged volume after days of continuous backup,
+ * much faster than servers would. It writes no index, like an archive of an earlier release.
+ *
+ * <p>There is a cut every 5 s, and each has 8 scattered blocks of 4 KiB, each half compressible.
+ * The history has, in this order: a full backup; diffs that were merged; a hash backup, after which
+ * a new log begins; and a second full backup, made while the volume was written. Every 5,000th
+ * point is a snapshot with a label, and the first of them is locked.
+ *
+ * @param points the number of restore points, at least 100
+ * @param sizeBytes a multiple of 1 MiB
+ * @param newest the time of the last point
+ */
+public record AgedVolume(int points, long sizeBytes, Instant newest) {
+  public static final Duration CUT_INTERVAL = Duration.ofSeconds(5);
+  public static final int BLOCK_BYTES = 4096;
+  public static final int LABEL_EVERY = 5000;
+  private static final int BLOCKS_IN_CUT = 8;
+  private static final int MIB = 1 << 20;
+
+  /** The first diffs after the image were each merged from this many. */
+  private static final int MERGED_CUTS = 12;
+
+  private static final int MERGED_DIFFS = 3;
+
+  /** The hash backup skips this many cuts, so their gids are not points. */
+  private static final int GAP_CUTS = 10;
+
+  /** The second image was read during this many cuts. */
+  private static final int DIRTY_CUTS = 3;
+
+  // ---- the model
+
+  public long lastGid() {
+    return points - 1L + MERGED_DIFFS * (MERGED_CUTS - 1) + GAP_CUTS;
+  }
+
+  /** The last gid of the first log. */
+  public long hashBackupGid() {
+    return (long) MERGED_DIFFS * MERGED_CUTS + points / 20;
+  }
+
+  /** The gid at which the second full backup started. */
+  public long secondImageGid() {
+    return hashBackupGid() + GAP_CUTS + 1 + points / 20;
+  }
+
+  public boolean isPoint(long gid) {
+    if (gid < MERGED_DIFFS * MERGED_CUTS) return gid >= 0 && gid % MERGED_CUTS == 0;
+    return gid <= hashBackupGid() || gid > hashBackupGid() + GAP_CUTS && gid <= lastGid();
+  }
+
+  public Instant time(long gid) {
+    return newest.minus(CUT_INTERVAL.multipliedBy(lastGid() - gid));
+  }
+
+  public Optional<String> label(long gid) {
+    return gid > 0 && gid % LABEL_EVERY == 0 ? Optional.of("label-" + gid) : Optional.empty();
+  }
+
+  /** The numbers of the blocks that were written before the cut with this gid. */
+  public int[] blocks(long gid) {
+    return new SplittableRandom(gid)
+        .ints(BLOCKS_IN_CUT, 0, (int) (sizeBytes / BLOCK_BYTES))
+        .toArray();
+  }
+
+  /** The data written to a block before the cut with this gid. */
+  public static byte[] content(long gid, int block) {
+    byte[] random = new byte[BLOCK_BYTES / 2];
+    new SplittableRandom(gid << 32 | block).nextBytes(random);
+    return Arrays.copyOf(random, BLOCK_BYTES);
+  }
+
+  /** The volume at a cut. */
+  public State at(long gid) {
+    int[] writers = new int[(int) (sizeBytes / BLOCK_BYTES)];
+    for (int cut = 1; cut <= gid; cut++) for (int block : blocks(cut)) writers[block] = cut;
+    return block -> writers[block] == 0 ? new byte[BLOCK_BYTES] : content(writers[block], block);
+  }
+
+  /** The content of each block. */
+  public interface State {
+    byte[] block(int number);
+
+    default byte[] bytes(long offset, int length) {
+      ByteBuffer bytes = ByteBuffer.allocate(length);
+      while (bytes.hasRemaining())
+        bytes.put(block((int) ((offset + bytes.position()) / BLOCK_BYTES)));
+      return bytes.array();
+    }
+  }
+
+  private Session session(long gid) {
+    int number = gid <= hashBackupGid() ? 1 : 2;
+    long first = number == 1 ? 0 : hashBackupGid() + GAP_CUTS + 1;
+    return new Session(number, new SessionUuid(42, number), Optional.of(first), 0);
+  }
+
+  private Cut cut(long gid) {
+    Session session = session(gid);
+    long cuts = gid - session.firstGid().orElseThrow();
+    return new Cut(
+        session.number(),
+        cuts * 2 * BLOCKS_IN_CUT,
+        gid,
+        time(gid),
+        cuts == 0 ? Optional.empty() : Optional.of(time(gid - 1).plusMillis(100)),
+        label(gid).isPresent(),
+        label(gid),
+        Optional.empty(),
+        cuts == 0 ? Optional.empty() : Optional.of(sizeBytes),
+        Optional.empty(),
+        Optional.of(new SplittableRandom(-gid).nextInt()));
+  }
+
+  // ---- the files
+
+  /** Writes the history of a volume that the archive knows but has no backup of yet. */
+  public void writeTo(VolumeStore<ArchiveVolume> store, String volume, Time time)
+      throws IOException, InterruptedException {
+    writeImage(store, volume, 0, 0);
+    writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
+    ProtectionRecord record = store.get(volume).record().orElseThrow();
+    writeDiffs(store.directory(volume), volume, record.version(), record.archives());
+    if (lastGid() > LABEL_EVERY) {
+      Hold lock = Hold.lock(LABEL_EVERY, time.now().plus(Duration.ofDays(30)));
+      store.update(volume, before -> before.hold(lock));
+    }
+  }
+
+  /** Writes only the diffs into the directory of a volume. */
+  public void writeDiffs(Directory directory, String volume, long version, List<String> archives)
+      throws IOException {
+    Directory diffs = directory.child(DiffStore.DIRECTORY);
+    for (long from = 0, to = 1; to <= lastGid(); to++) {
+      if (!isPoint(to)) continue;
+      WrittenHistory.Sent sent = diff(volume, version, archives, from, to);
+      DiffSidecar sidecar = sent.sidecar();
+      boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
+      write(diffs, sidecar.fileName(), sidecar.encodeTwice());
+      write(diffs, sidecar.diff(isMergeable).fileName(), sent.wdiff());
+      from = to;
+    }
+  }
+
+  /** The diff between two points. Not thread-safe. */
+  public WrittenHistory.Sent diff(
+      String volume, long version, List<String> archives, long from, long to) throws IOException {
+    TreeMap<Integer, Long> writers = new TreeMap<>();
+    for (long gid = from + 1; gid <= to; gid++)
+      for (int block : blocks(gid)) writers.put(block, gid);
+    boolean isHashBackup = from == hashBackupGid();
+    ByteArrayOutputStream wdiff = new ByteArrayOutputStream();
+    Compression compression = Compression.DEFAULT;
+    try (SortedDiffWriter writer =
+        new SortedDiffWriter(
+            Channels.newChannel(wdiff)::write, session(to).uuid(), compression, PACK)) {
+      int sectors = BLOCK_BYTES / 512;
+      for (var one : writers.entrySet()) {
+        ByteBuffer content = ByteBuffer.wrap(content(one.getValue(), one.getKey()));
+        writer.add((long) one.getKey() * sectors, sectors, Kind.NORMAL, content);
+      }
+      writer.finish();
+      DiffSidecar sidecar =
+          new DiffSidecar(
+              volume,
+              session(to),
+              Snap.clean(from),
+              Snap.clean(to),
+              cut(from),
+              LongStream.rangeClosed(isHashBackup ? to : from + 1, to).mapToObj(this::cut).toList(),
+              isHashBackup,
+              sizeBytes,
+              version,
+              archives,
+              writer.fileBytes(),
+              writer.packs(),
+              writer.checksums(),
+              Optional.of("hash-backup").filter(_ -> isHashBackup),
+              Point.Proof.FROZEN,
+              Optional.empty());
+      return new WrittenHistory.Sent(sidecar, wdiff.toByteArray());
+    }
+  }
+
+  private static final ByteBuffer PACK = ByteBuffer.allocateDirect(SortedDiffWriter.MEMORY_BYTES);
+
+  private static void write(Directory directory, String name, byte[] content) throws IOException {
+    try (AppendFile file = directory.append(name)) {
+      file.append(ByteBuffer.wrap(content));
+    }
+  }
+
+  private void writeImage(VolumeStore<ArchiveVolume> store, String volume, long begin, long end)
+      throws IOException, InterruptedException {
+    State state = at(begin);
+    TestImages.add(
+        store,
+        volume,
+        new Generations(session(begin), cut(begin), cut(end)),
+        sizeBytes,
+        offset -> state.bytes(offset, MIB));
+  }
+}

@@ -1,0 +1,38 @@
+package io.backstay.archive.points;
+
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.twin.Brief;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+
+/** Allows everything to be destroyed. There are no other servers and no clients. */
+final class LenientCatalog implements Servers {
+  @Override
+  public Reply call(String server, Command command) throws IOException {
+    if (command instanceof Command.MayDestroy) return new Reply.Done();
+    if (command instanceof Command.ListVolumes) return new Reply.Volumes(List.of());
+    throw new IOException("nobody is called");
+  }
+
+  @Override
+  public CatalogView catalog() {
+    List<ServerRecord> catalog = List.of(new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""));
+    return Brief.catalogView(
+        new CatalogMark(new History("0000000a", List.of()), 1),
+        "g",
+        Instant.EPOCH,
+        catalog,
+        Map.of(),
+        Map.of(),
+        List.of());
+  }
+}

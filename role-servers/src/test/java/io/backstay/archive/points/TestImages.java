@@ -1,0 +1,92 @@
+package io.backstay.archive.points;
+
+import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.Generations;
+import io.backstay.archive.images.Image;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.intake.ImageSink;
+import io.backstay.model.Cut;
+import io.backstay.model.Point;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.Directory;
+import io.backstay.transfer.Range;
+import io.backstay.volume.VolumeStore;
+import io.backstay.wire.ImageSource;
+import io.backstay.wire.Message;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.function.LongFunction;
+
+/** Stores images as a full backup of a logged volume does. */
+final class TestImages {
+  private TestImages() {}
+
+  /**
+   * @param ranges the content of the range of 1 MiB at an offset; the last one may be shorter
+   */
+  static void add(
+      VolumeStore<ArchiveVolume> store,
+      String volume,
+      Generations cuts,
+      long sizeBytes,
+      LongFunction<byte[]> ranges)
+      throws IOException, InterruptedException {
+    long serial = store.get(volume).nextSerial();
+    String operation = "backup-" + serial;
+    Message.LogOrigin origin = new Message.LogOrigin(cuts.session(), cuts.begin());
+    PartialImage partial =
+        PartialImage.begin(
+            serial,
+            new Message.OpenImage(
+                operation,
+                volume,
+                1,
+                sizeBytes,
+                ChangeStamp.UNKNOWN,
+                new ImageSource.Logged(origin),
+                Optional.empty()),
+            cuts.begin().time());
+    ImageFiles.create(store.directory(volume), serial, sizeBytes).close();
+    store.update(volume, before -> before.expecting(cuts.session()).begin(partial));
+    long stored = write(store.directory(volume), partial, sizeBytes, ranges);
+    Cut last = cuts.end();
+    boolean isClean = cuts.begin().equals(last);
+    Point point =
+        new Point(
+            last.gid(),
+            last.time(),
+            Optional.empty(),
+            isClean,
+            sizeBytes,
+            stored,
+            Point.Proof.FROZEN);
+    store.update(volume, before -> before.commit(new Image(serial, operation, point, cuts)));
+  }
+
+  private static long write(
+      Directory directory, PartialImage partial, long sizeBytes, LongFunction<byte[]> ranges)
+      throws IOException, InterruptedException {
+    BufferPool pool = new BufferPool(1, Message.ImageChunk.RANGE_BYTES);
+    try (ImageFiles files = ImageFiles.open(directory, partial.serial(), sizeBytes)) {
+      ImageSink sink = new ImageSink(directory, files, partial, (upTo, stored) -> {});
+      for (long at = 0; at < sizeBytes; at += Message.ImageChunk.RANGE_BYTES) {
+        BufferPool.Lease lease = pool.take();
+        switch (Range.of(at, lease.buffer().clear().put(ranges.apply(at)).flip(), lease)) {
+          case Range.Chunk(Message.ImageChunk chunk, var payload) -> {
+            sink.write(chunk, payload.checksums(), payload.bytes());
+            payload.close();
+          }
+          case Range.Zeroes zeroes -> {
+            sink.zero(zeroes.offset(), zeroes.lengthBytes());
+            lease.close();
+          }
+          case Range.Kept kept -> throw new IllegalStateException();
+        }
+      }
+      sink.makeDurable(sizeBytes);
+      return sink.storedBytes();
+    }
+  }
+}

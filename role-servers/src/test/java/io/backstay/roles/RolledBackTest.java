@@ -1,0 +1,117 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Shipping;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.Command;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Rule P3: a storage is rolled back, for example to yesterday's snapshot of its host. */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class RolledBackTest {
+  private final TwinGroup group = new TwinGroup(FasterTime.by(20));
+  private final LoggedSource source = new LoggedSource(group, 8 * MIB);
+  private MemoryDisk copy;
+  private byte[] copied;
+
+  /** Archives two snapshots that the older copy does not know about. */
+  @BeforeEach
+  void begin() throws Exception {
+    group.start();
+    group.proxy.start();
+    source.add(Shipping.by(List.of("p0")));
+    source.write(20);
+    source.backUp("run/full");
+    copied = source.model.clone();
+    group.storage.die();
+    copy = group.storage.disk.copy();
+    group.storage.start();
+    for (String name : List.of("run/one", "run/two")) {
+      source.write(20);
+      source.snapshot(name);
+      source.awaitPoint(source.newest());
+    }
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    group.die();
+  }
+
+  private void rollBack() throws Exception {
+    group.storage.die();
+    group.storage.disk = copy;
+    source.model = copied;
+    group.storage.start();
+  }
+
+  private void assertAllRestored() throws Exception {
+    assertThat(source.history).hasSizeGreaterThan(2);
+    for (long gid : source.history.keySet()) source.assertRestored(gid);
+  }
+
+  private void keepWhatItHas() throws Exception {
+    group.storage.service.answer(TornLog.OPERATOR, new Command.AcceptLoss("vol0"));
+  }
+
+  private RefusalCode refusedBackup() throws Exception {
+    group.storage.start("run/refused", 2, group.backup());
+    return TwinGroup.refusal(group.storage.await("run/refused"));
+  }
+
+  /** Even without new writes. */
+  @Test
+  void aRolledBackStorageIsNotBackedUpUntilAnOperatorAcceptsItsData() throws Exception {
+    rollBack();
+    LoggedSource.await(() -> source.logFacts().putBack().isPresent());
+    assertThat(source.logFacts().protectedNow()).isFalse();
+    source.write(20);
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    group.storage.dieAndStart();
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    long newest = source.newest();
+    assertThat(group.points().getLast().gid()).isEqualTo(newest);
+    keepWhatItHas();
+    source.backUp("run/again");
+    source.write(20);
+    source.snapshot("run/three");
+    source.awaitPoint(source.newest());
+    assertAllRestored();
+  }
+
+  /** There is no proxy, so the log was not compared yet. */
+  @Test
+  void aBackupAsksTheArchiveFirst() throws Exception {
+    group.proxy.die();
+    rollBack();
+    source.write(20);
+    int session = source.logFacts().session();
+    assertThat(refusedBackup()).isEqualTo(RefusalCode.SOURCE_OLD);
+    keepWhatItHas();
+    group.backUp("run/again", 2);
+    assertThat(source.logFacts().session()).isGreaterThan(session);
+    group.proxy.start();
+    source.write(20);
+    source.snapshot("run/three");
+    source.awaitPoint(source.newest());
+    assertAllRestored();
+  }
+
+  /** Even without new writes, when the archive gets no diff that it could refuse. */
+  @Test
+  void anUnreachableArchiveIsAskedWhenItReturns() throws Exception {
+    group.archive.die();
+    rollBack();
+    LoggedSource.await(() -> source.shipping().proxy().isPresent());
+    assertThat(source.logFacts().putBack()).isEmpty();
+    group.archive.start();
+    LoggedSource.await(() -> source.logFacts().putBack().isPresent());
+  }
+}

@@ -1,0 +1,169 @@
+package io.backstay.storage.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.Cut;
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.MortalTime;
+import io.backstay.wlog.SessionUuid;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Rule M4, with changes of the wall clock. */
+@Timeout(60)
+class SteadyClockTest {
+  private static final Instant NOON = Instant.parse("2026-03-01T12:00:00Z");
+  private static final Duration HOUR = Duration.ofHours(1);
+  private static final LogSettings SETTINGS = new LogSettings(1 << 20, Duration.ofSeconds(10));
+
+  /** The clocks of a host. Only the test changes them. */
+  private static class Clocks extends OtherTime {
+    private volatile Instant wall = NOON;
+    private final AtomicLong nanos = new AtomicLong(5_000_000_000L);
+
+    Clocks() {
+      super(Time.system());
+    }
+
+    void pass(Duration time) {
+      wall = wall.plus(time);
+      nanos.addAndGet(time.toNanos());
+    }
+
+    void set(Duration far) {
+      wall = wall.plus(far);
+    }
+
+    /** The monotonic clock restarts, and the wall clock continues. */
+    void restart(Duration away) {
+      wall = wall.plus(away);
+      nanos.set(1_000_000_000L);
+    }
+
+    @Override
+    public Instant now() {
+      return wall;
+    }
+
+    @Override
+    public long nanos() {
+      return nanos.get();
+    }
+  }
+
+  private final Clocks clocks = new Clocks();
+
+  private SteadyClock open(Optional<Instant> zero, Optional<Cut> newest) {
+    return SteadyClock.open("vol0", clocks, zero, newest);
+  }
+
+  private static Cut cut(Instant time, Duration set) {
+    return new Cut(
+        1,
+        0,
+        1,
+        time,
+        Optional.empty(),
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.of(set).filter(it -> !it.isZero()),
+        Optional.empty());
+  }
+
+  @Test
+  void theSteadyClockIgnoresWallClockJumps() {
+    SteadyClock clock = open(Optional.empty(), Optional.empty());
+    clocks.set(HOUR);
+    clocks.pass(Duration.ofSeconds(10));
+    clock.look();
+    assertThat(clock.now()).isEqualTo(NOON.plusSeconds(10));
+    assertThat(clock.set()).isEqualTo(HOUR);
+    clocks.set(HOUR.negated());
+    clock.look();
+    assertThat(clock.now()).isEqualTo(NOON.plusSeconds(10));
+    assertThat(clock.set()).isZero();
+  }
+
+  @Test
+  void aSmallCorrectionIsFollowed() {
+    SteadyClock clock = open(Optional.empty(), Optional.empty());
+    clocks.set(Duration.ofMillis(300));
+    clock.look();
+    assertThat(clock.now()).isEqualTo(NOON.plusMillis(300));
+    assertThat(clock.set()).isZero();
+  }
+
+  @Test
+  void theNextProcessDetectsClockChangesMadeInBetween() {
+    Instant zero = open(Optional.empty(), Optional.empty()).zero();
+    clocks.set(HOUR.negated());
+    clocks.pass(Duration.ofMinutes(5));
+    SteadyClock next = open(Optional.of(zero), Optional.of(cut(NOON, Duration.ZERO)));
+    assertThat(next.now()).isEqualTo(NOON.plusSeconds(300));
+    assertThat(next.set()).isEqualTo(HOUR.negated());
+  }
+
+  @Test
+  void theClockIsTrustedAfterARebootUnlessItIsBehindTheRecord() {
+    Optional<Cut> newest = Optional.of(cut(NOON, Duration.ZERO));
+    clocks.restart(HOUR);
+    assertThat(open(Optional.empty(), newest).set()).isZero();
+    clocks.set(HOUR.multipliedBy(-3));
+    SteadyClock behind = open(Optional.empty(), newest);
+    assertThat(behind.now()).isEqualTo(NOON);
+    assertThat(behind.set()).isEqualTo(HOUR.multipliedBy(-2));
+    // The clock was wrong and has been corrected.
+    clocks.set(HOUR.multipliedBy(3));
+    assertThat(open(Optional.empty(), Optional.of(cut(NOON.plus(HOUR), HOUR))).now())
+        .isEqualTo(NOON);
+    Optional<Cut> ahead = Optional.of(cut(NOON.plus(HOUR.multipliedBy(9)), HOUR.multipliedBy(9)));
+    assertThat(open(Optional.empty(), ahead).set()).isZero();
+  }
+
+  /**
+   * The cuts of a volume on an in-memory disk record clock changes, and so do the cuts of the next
+   * process.
+   */
+  @Test
+  void cutsRecordTheClockOffsetAndTimeNeverDecreases() throws Exception {
+    MemoryDisk disk = new MemoryDisk();
+    disk.addBlockDevice("/dev/log", 64 << 20);
+    disk.addBlockDevice("/dev/data", 1 << 20);
+    MortalTime time = new MortalTime(clocks);
+    VolumeParts parts = PartsOnDisk.of(disk, time, SETTINGS);
+    LoggedVolume.format(parts, 1 << 20);
+    LoggedVolume volume = LoggedVolume.open(parts, false);
+    volume.openSession(1, new SessionUuid(1, 2), 0);
+    clocks.pass(Duration.ofSeconds(10));
+    Cut right = volume.cut();
+    clocks.set(HOUR.negated());
+    clocks.pass(Duration.ofSeconds(10));
+    Cut behind = volume.cut();
+    disk.processDeath();
+    time.processDeath();
+    clocks.pass(Duration.ofSeconds(10));
+    LoggedVolume next =
+        LoggedVolume.open(PartsOnDisk.of(disk, new MortalTime(clocks), SETTINGS), false);
+    Cut later = next.cut();
+    next.stop();
+    assertThat(List.of(right, behind, later))
+        .extracting(Cut::clockSet)
+        .containsExactly(
+            Optional.empty(), Optional.of(HOUR.negated()), Optional.of(HOUR.negated()));
+    assertThat(behind.time()).isEqualTo(NOON.plusSeconds(20).minus(HOUR));
+    assertThat(List.of(right, behind, later))
+        .extracting(Cut::steady)
+        .containsExactly(NOON.plusSeconds(10), NOON.plusSeconds(20), NOON.plusSeconds(30));
+    disk.powerLoss(new Random(1));
+  }
+}
