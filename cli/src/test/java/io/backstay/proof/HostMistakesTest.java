@@ -217,7 +217,9 @@ class HostMistakesTest {
         "backstay restore vol --to h1:/again.img");
 
     on("h1", "cmp /vol.img /again.img");
-    assertThat(run(first, "backstay doctor").out()).doesNotContain("vol:", "late:");
+    // Both archives are on one host now if h2 won the race, and doctor rightly says so.
+    assertThat(run(first, "backstay doctor").out())
+        .doesNotContainPattern("(vol|late): (?!copies-together)");
     on(first, "backstay volume clear vol --yes");
     assertThat(run(first, "backstay doctor").out()).doesNotContain("volume-unknown");
   }
