@@ -141,9 +141,8 @@ final class ProcessKeeper {
       begun = time.now();
       begunNanos = time.nanos();
       List<String> command = user.starting(member);
-      // If the process keeps failing to start, systemd may be the cause, so try without a slice. A
-      // process that
-      // starts but keeps getting killed stays in its slice, so that its limits still apply.
+      // If the process keeps failing to start, systemd may be the cause, so try without a slice.
+      // A process that keeps getting killed stays in its slice, so that its limits still apply.
       boolean withoutSlice = backoff.isHopeless() && failedToStart;
       Process process =
           launch.startDetached(

@@ -118,16 +118,21 @@ public final class Supervisor {
     SideProcess notifications =
         side("notify", NOTIFY_EVERY, () -> Files.exists(layout.notifications()), "notify", "send");
     while (onlyWhile.isEmpty() || other.filter(table::alive).isPresent()) {
-      for (ProcessKeeper keeper : keepers) if (!isRemoved(keeper.name())) keeper.look();
-      if (group.isOfFirstHost()) {
-        renewal.look();
-        if (kits.look()) upkeep.hurry();
-        invitations.look();
-        upkeep.look();
-      } else catalog.look();
-      room.look();
-      notifications.look();
-      PrintedFiles.rotate(layout);
+      try {
+        for (ProcessKeeper keeper : keepers) if (!isRemoved(keeper.name())) keeper.look();
+        if (group.isOfFirstHost()) {
+          renewal.look();
+          if (kits.look()) upkeep.hurry();
+          invitations.look();
+          upkeep.look();
+        } else catalog.look();
+        room.look();
+        notifications.look();
+        PrintedFiles.rotate(layout);
+      } catch (RuntimeException e) {
+        // Such as a file that vanishes during a directory walk. Nothing restarts the supervisor.
+        LOG.error("a check failed, and will be repeated", e);
+      }
       time.sleep(LOOK_EVERY);
     }
     LOG.info("process {} exited: stopping the group", onlyWhile.get());
