@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/contributing/rules.md} lists the code and the tests of each rule. The tests column is generated
- * from the rules that tests cite. If it is outdated, run this test with {@code
+ * {@code docs/contributing/rules.md} lists the code and the tests of each rule. The tests column is
+ * generated from the rules that tests cite. If it is outdated, run this test with {@code
  * -Dbackstay.write=true}.
  */
 class RulesTest {

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Small files of a group are lost or damaged, as in the table of docs/recovery.md, and the
- * process that needs them dies. {@code recover run} then repairs everything.
+ * Small files of a group are lost or damaged, as in the table of docs/recovery.md, and the process
+ * that needs them dies. {@code recover run} then repairs everything.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)

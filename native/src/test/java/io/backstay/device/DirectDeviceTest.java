@@ -139,7 +139,7 @@ class DirectDeviceTest {
         device.read(0, BufferPool.aligned(MIB));
         assertThatThrownBy(() -> device.read(MIB, BufferPool.aligned(MIB)))
             .isInstanceOf(IOException.class)
-            .hasMessageContaining("4096 bytes at " + (MIB + 64 * 1024) + " of /dev/loop");
+            .hasMessageContaining("4096 bytes at offset " + (MIB + 64 * 1024) + " of /dev/loop");
       }
     }
   }

@@ -165,7 +165,7 @@ public final class TemporalCheck implements AutoCloseable {
         bad(
             Part.NAMESPACE,
             "%s: %s".formatted(name, e.getMessage()),
-            "grant the operators and workers of group %s access to the namespace, or choose another one: --namespace NAME"
+            "grant the operators and workers of group %s access, or choose another namespace: --namespace NAME"
                 .formatted(space.group()));
       return Optional.empty();
     }
