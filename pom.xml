@@ -24,6 +24,7 @@
     <module>activities</module>
     <module>workflows</module>
     <module>client</module>
+    <module>gateway</module>
     <module>host</module>
     <module>cli</module>
   </modules>
@@ -76,6 +77,12 @@
     <logback.version>1.6.6</logback.version>
     <jna.version>5.18.1</jna.version>
     <picocli.version>4.7.7</picocli.version>
+    <jetty.version>12.1.16</jetty.version>
+    <preact.version>10.28.0</preact.version>
+    <zxing.version>3.5.4</zxing.version>
+    <compress.version>1.28.0</compress.version>
+    <selenium.version>4.55.0</selenium.version>
+    <axe.version>4.11.1</axe.version>
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.0</archunit.version>
@@ -135,6 +142,11 @@
       <dependency>
         <groupId>io.backstay</groupId>
         <artifactId>backstay-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-gateway</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -285,6 +297,41 @@
         <groupId>org.tukaani</groupId>
         <artifactId>xz</artifactId>
         <version>${xz.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.eclipse.jetty</groupId>
+        <artifactId>jetty-server</artifactId>
+        <version>${jetty.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>preact</artifactId>
+        <version>${preact.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.zxing</groupId>
+        <artifactId>core</artifactId>
+        <version>${zxing.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>${compress.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.seleniumhq.selenium</groupId>
+        <artifactId>selenium-chrome-driver</artifactId>
+        <version>${selenium.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.seleniumhq.selenium</groupId>
+        <artifactId>selenium-support</artifactId>
+        <version>${selenium.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.deque.html.axe-core</groupId>
+        <artifactId>selenium</artifactId>
+        <version>${axe.version}</version>
       </dependency>
       <dependency>
         <groupId>org.assertj</groupId>

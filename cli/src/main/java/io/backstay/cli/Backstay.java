@@ -14,6 +14,7 @@ import io.backstay.cli.administration.UpCommand;
 import io.backstay.cli.administration.VolumeCommands;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.TypedCommand;
+import io.backstay.cli.console.ConsoleCommands;
 import io.backstay.cli.convert.ApplyWdiffCommand;
 import io.backstay.cli.convert.ConvertCommands;
 import io.backstay.cli.convert.MergeWdiffCommand;
@@ -112,7 +113,7 @@ public final class Backstay implements Callable<Integer> {
    * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
-      "up down host join* operator status* check* doctor* log* recover* volume* undelete*+ vm* backup+ snapshot+"
+      "up down host join* operator status* console* check* doctor* log* recover* volume* undelete*+ vm* backup+ snapshot+"
           + " point* restore+ file* export* verify+ heal apply*+ replicate synchronize primary"
           + " target retain merge*+ kick* notify kit schedule policy run+ temporal inspect convert"
           + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";
@@ -243,6 +244,7 @@ public final class Backstay implements Callable<Integer> {
       case "status" -> new StatusCommand().in(shell);
       case "check" -> new CheckCommand().in(shell);
       case "doctor" -> new DoctorCommand().in(shell);
+      case "console" -> ConsoleCommands.of(shell);
       case "log" -> new LogCommand().in(shell);
       case "recover" -> RecoverCommands.of(shell);
       case "volume" -> VolumeCommands.of(shell);

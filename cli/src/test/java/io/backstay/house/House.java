@@ -28,6 +28,7 @@ final class House {
           "activities",
           "workflows",
           "client",
+          "gateway",
           "host",
           "cli");
 

@@ -32,10 +32,13 @@ class ModuleTableTest {
           List.of("activities", "wire-protocol"),
           "client",
           List.of("workflows", "activities", "native", "wire-protocol"),
+          "gateway",
+          List.of("client", "workflows", "wire-protocol"),
           "host",
           List.of("client", "workflows", "activities", "role-servers", "native", "wire-protocol"),
           "cli",
           List.of(
+              "gateway",
               "host",
               "client",
               "workflows",
@@ -82,6 +85,13 @@ class ModuleTableTest {
               "javax.net.ssl."),
           "client",
           List.of("org.slf4j.", "com.fasterxml.jackson."),
+          "gateway",
+          List.of(
+              "org.eclipse.jetty.",
+              "io.micrometer.",
+              "org.slf4j.",
+              "com.fasterxml.jackson.",
+              "javax.net.ssl."),
           "host",
           with(
               TEMPORAL,
@@ -98,6 +108,7 @@ class ModuleTableTest {
           with(
               TEMPORAL,
               "picocli.",
+              "com.google.zxing.",
               "io.micrometer.",
               "org.slf4j.",
               "ch.qos.logback.",
@@ -127,7 +138,7 @@ class ModuleTableTest {
         .should()
         .beFreeOfCycles()
         .check(House.classes());
-    for (String module : List.of("client", "host", "cli"))
+    for (String module : List.of("client", "gateway", "host", "cli"))
       SlicesRuleDefinition.slices()
           .matching("io.backstay.%s.(*)..".formatted(module))
           .should()

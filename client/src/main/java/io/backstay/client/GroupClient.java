@@ -1,6 +1,7 @@
 package io.backstay.client;
 
 import io.backstay.client.connection.Connection;
+import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;
@@ -70,5 +71,10 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** Servers and hosts. */
   public ServerClient servers() {
     return new ServerClient(connection);
+  }
+
+  /** Passes for the web console and the HTTP API. */
+  public ConsoleClient console() {
+    return new ConsoleClient(connection);
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.host;
 
 import io.backstay.client.GroupClient;
 import io.backstay.client.status.Diagnosis;
+import io.backstay.client.status.HostFacts;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.connection.LostServers;
 import io.backstay.host.failure.SimulatedFailures;
@@ -111,7 +112,8 @@ public final class LocalGroup implements Closeable {
       throws RefusedException, IOException, InterruptedException {
     GroupFiles files = new GroupFiles(layout);
     List<String> broken = files.broken();
-    if (GroupFiles.stopCommands(broken)) return Diagnosis.only(time.now(), files.problem(broken));
+    if (GroupFiles.stopCommands(broken))
+      return Diagnosis.only(time.now(), HostFacts.damaged(layout.directory().toString(), broken));
     GroupFile file = read();
     boolean isLost = !LostServers.find(layout, file).names().isEmpty();
     if (!isLost && isStopped(file)) return Diagnosis.stopped(time.now(), file.group());

@@ -2,7 +2,9 @@ package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.backstay.model.Pass;
 import io.backstay.model.Reservation;
+import io.backstay.model.Revocations;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
@@ -27,7 +29,10 @@ import java.util.List;
   @JsonSubTypes.Type(value = CatalogChange.GrantDeposited.class, name = "grant-deposited"),
   @JsonSubTypes.Type(value = CatalogChange.PathsPermitted.class, name = "paths-permitted"),
   @JsonSubTypes.Type(value = CatalogChange.ScheduleWritten.class, name = "schedule-written"),
-  @JsonSubTypes.Type(value = CatalogChange.ScheduleRemoved.class, name = "schedule-removed")
+  @JsonSubTypes.Type(value = CatalogChange.ScheduleRemoved.class, name = "schedule-removed"),
+  @JsonSubTypes.Type(value = CatalogChange.PassRecorded.class, name = "pass-recorded"),
+  @JsonSubTypes.Type(value = CatalogChange.PassRevoked.class, name = "pass-revoked"),
+  @JsonSubTypes.Type(value = CatalogChange.AllPassesRevoked.class, name = "all-passes-revoked")
 })
 sealed interface CatalogChange {
 
@@ -66,6 +71,15 @@ sealed interface CatalogChange {
 
   /** Since format version 3. */
   record ScheduleRemoved(String name) implements CatalogChange {}
+
+  /** Changes to the passes of the console (rule W2). Since format version 4. */
+  sealed interface OfPasses extends CatalogChange {}
+
+  record PassRecorded(Pass pass, Instant at) implements OfPasses {}
+
+  record PassRevoked(Revocations.Revoked pass, Instant at) implements OfPasses {}
+
+  record AllPassesRevoked(Instant at) implements OfPasses {}
 
   /** The body of a log entry: changes that become durable atomically. */
   record Batch(List<CatalogChange> changes) {

@@ -2,6 +2,7 @@ package io.backstay.catalog;
 
 import io.backstay.authority.Authority;
 import io.backstay.authority.Signer;
+import io.backstay.model.Pass;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Signed;
@@ -21,5 +22,10 @@ public record CatalogKey(Signer signer, Authority authority) implements RecordSi
     } catch (RefusedException e) {
       return false;
     }
+  }
+
+  @Override
+  public Pass verifyPass(Signed signed) throws RefusedException {
+    return authority.verifyPass(signed);
   }
 }

@@ -9,6 +9,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
+import io.backstay.model.Signed;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -64,8 +65,8 @@ final class CatalogRules {
     return switch (command) {
       case Command.ReadCatalog _ -> unchanged(state, state.records());
       case Command.WriteServer write -> writeServer(state, write);
-      case Command.RemoveServer remove -> ServerRules.remove(state, remove);
-      case Command.RemoveHost remove -> ServerRules.removeHost(state, remove.host());
+      case Command.RemoveServer remove -> ServerRules.remove(state, remove, now);
+      case Command.RemoveHost remove -> ServerRules.removeHost(state, remove.host(), now);
       case Command.WriteProtection write -> writeProtection(state, write, signer);
       case Command.RemoveProtection remove -> removeProtection(state, remove);
       case Command.AdoptVolume adopt -> adopt(state, adopt, now, signer);
@@ -86,6 +87,10 @@ final class CatalogRules {
       case Command.FindGrant find -> GrantRules.find(state, find);
       case Command.PermitPaths permit -> GrantRules.permit(state, permit);
       case Command.WithdrawPaths(String cluster) -> GrantRules.withdraw(state, cluster);
+      case Command.RecordPass(Signed pass) -> PassRules.record(state, pass, now, signer);
+      case Command.EndPass(Signed pass) -> PassRules.end(state, pass, now, signer);
+      case Command.RevokePasses(Optional<String> id) -> PassRules.revoke(state, id, now);
+      case Command.ListPasses _ -> unchanged(state, new Reply.Passes(state.passes().valid(now)));
       case Command.MayDestroy asked ->
           EndedRuns.refusal(state, asked, now)
               .map(refusal -> refused(state, refusal))

@@ -54,6 +54,7 @@ record CatalogState(
     SortedMap<String, Granted> grants,
     Loss loss,
     SortedMap<String, ScheduleRecord> schedules,
+    PassRegister passes,
     Sizes sizes) {
   /**
    * Describes the changes that were lost because the catalog was started from an older copy.
@@ -155,8 +156,10 @@ record CatalogState(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> grants,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Loss> loss,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
+      PassRegister passes) {
     public Snapshot {
+      passes = Objects.requireNonNullElse(passes, PassRegister.EMPTY);
       // Snapshots of format version 1 do not have this field.
       ended = ended == null ? Map.of() : ended;
       paths = paths == null ? List.of() : paths;
@@ -191,6 +194,7 @@ record CatalogState(
         new TreeMap<>(),
         Loss.NONE,
         new TreeMap<>(),
+        PassRegister.EMPTY,
         Sizes.NONE);
   }
 
@@ -260,7 +264,8 @@ record CatalogState(
           }
           case CatalogChange.GrantDeposited _,
               CatalogChange.ScheduleWritten _,
-              CatalogChange.ScheduleRemoved _ ->
+              CatalogChange.ScheduleRemoved _,
+              CatalogChange.OfPasses _ ->
               sizes;
         };
     return new CatalogState(
@@ -276,6 +281,7 @@ record CatalogState(
         grantsAfter(change),
         loss,
         schedulesAfter(change),
+        change instanceof CatalogChange.OfPasses ofPasses ? passes.apply(ofPasses) : passes,
         newSizes);
   }
 
@@ -348,7 +354,8 @@ record CatalogState(
         protections.values().stream().map(Protection::signed).toList(),
         reservations,
         List.copyOf(schedules.values()),
-        allPaths());
+        allPaths(),
+        passes.revocations());
   }
 
   private List<Signed> allPaths() {
@@ -367,7 +374,8 @@ record CatalogState(
         allPaths(),
         grants.values().stream().map(Granted::signed).toList(),
         Optional.of(loss).filter(some -> !some.equals(Loss.NONE)),
-        List.copyOf(schedules.values()));
+        List.copyOf(schedules.values()),
+        passes);
   }
 
   static CatalogState of(Snapshot snapshot, long revision) throws MalformedFrameException {
@@ -404,6 +412,7 @@ record CatalogState(
         grants,
         snapshot.loss().orElse(Loss.NONE),
         schedules,
+        snapshot.passes(),
         new Sizes(recordBytes, Sizes.of(snapshot.reservations())));
   }
 }

@@ -73,7 +73,8 @@ final class FormerCatalog {
                 records.paths(),
                 List.of(),
                 Optional.of(new CatalogState.Loss(above, time.now())),
-                records.schedules()),
+                records.schedules(),
+                new PassRegister(List.of(), records.revocations())),
             above));
   }
 }

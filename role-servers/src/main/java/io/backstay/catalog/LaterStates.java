@@ -24,7 +24,7 @@ final class LaterStates {
     switch (peer.role()) {
       case STORAGE, PROXY, ARCHIVE -> known.put(peer.name(), mark);
       // Ignored: an operator may never reconnect, so a stale report could remain forever.
-      case CATALOG, WORKER, OPERATOR, CLIENT -> {}
+      case CATALOG, WORKER, GATEWAY, OPERATOR, CLIENT -> {}
     }
   }
 

@@ -8,6 +8,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -20,23 +21,26 @@ final class ServerRules {
 
   private ServerRules() {}
 
-  static Decision remove(CatalogState state, Command.RemoveServer remove) {
+  static Decision remove(CatalogState state, Command.RemoveServer remove, Instant now) {
     CatalogState.Server server = remove.name() == null ? null : state.servers().get(remove.name());
     if (server == null) return CatalogRules.unchanged(state, new Reply.Done());
     Optional<Refusal> refusal = refusal(state, remove.name(), server.record().role());
-    return refusal.isPresent()
-        ? CatalogRules.refused(state, refusal.get())
-        : CatalogRules.changed(
-            state, List.of(new CatalogChange.ServerRemoved(remove.name())), new Reply.Done());
+    if (refusal.isPresent()) return CatalogRules.refused(state, refusal.get());
+    List<CatalogChange> changes =
+        new ArrayList<>(List.of(new CatalogChange.ServerRemoved(remove.name())));
+    // A compromised gateway may have seen any pass (rule W15).
+    if (server.record().role() == Role.GATEWAY)
+      changes.add(new CatalogChange.AllPassesRevoked(now));
+    return CatalogRules.changed(state, changes, new Reply.Done());
   }
 
   /** Removes either all servers of the host or none. */
-  static Decision removeHost(CatalogState state, String host) {
+  static Decision removeHost(CatalogState state, String host, Instant now) {
     List<CatalogChange> changes = new ArrayList<>();
     CatalogState next = state;
     for (CatalogState.Server server : state.servers().values()) {
       if (!server.record().node().equals(host)) continue;
-      Decision one = remove(next, new Command.RemoveServer(server.record().name()));
+      Decision one = remove(next, new Command.RemoveServer(server.record().name()), now);
       if (one.changes().isEmpty()) return CatalogRules.unchanged(state, one.reply());
       changes.addAll(one.changes());
       next = one.next();
@@ -72,7 +76,7 @@ final class ServerRules {
           "backstay schedule remove " + schedule.get().name());
     boolean isOnly =
         state.servers().values().stream().filter(one -> one.record().role() == role).count() == 1;
-    return isOnly
+    return isOnly && role != Role.GATEWAY
         ? needed(
             server,
             "it is the only " + role.word(),

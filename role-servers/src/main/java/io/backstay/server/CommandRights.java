@@ -28,7 +28,13 @@ import java.util.function.Function;
  * @param known looks up this server's record of a volume
  */
 public record CommandRights(Servers servers, Function<String, Optional<ProtectionRecord>> known) {
-  private static final Set<Role> ALL = EnumSet.complementOf(EnumSet.of(Role.CLIENT));
+  /** Listed explicitly, so that a new role inherits no rights. */
+  private static final Set<Role> MEMBERS =
+      EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.WORKER, Role.OPERATOR);
+
+  /** A gateway faces the network, so it may send only what the console needs (rule W1). */
+  private static final Set<Role> VIEWERS = with(MEMBERS, Role.GATEWAY);
+
   private static final Set<Role> OPERATOR = EnumSet.of(Role.OPERATOR);
 
   private static final Set<Command.ListOperations.Which> OPEN_LISTS =
@@ -44,6 +50,16 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       throws RefusedException, IOException, InterruptedException {
     requireRole(peer, command);
     if (command instanceof Command.BetweenServers about) requireNamed(peer, about.volume());
+    if (peer.role() == Role.GATEWAY && command instanceof Command.ExamineDevice examine)
+      requireSource(examine.path());
+  }
+
+  /** Keeps a compromised gateway from exploring the host's file system. */
+  private void requireSource(String path)
+      throws RefusedException, IOException, InterruptedException {
+    if (servers.catalog().volumes().values().stream().noneMatch(one -> one.device().equals(path)))
+      throw new RefusedException(
+          RefusalCode.NOT_AUTHORISED, "a gateway may examine only the source of a volume");
   }
 
   /** The first check of {@link #require}, for commands that are not about a volume. */
@@ -58,21 +74,26 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.Describe _,
           Command.DescribeWorker _,
           Command.ListVolumes _,
-          Command.ListExports _,
-          Command.ListGivenCommands _,
           Command.ReadCatalog _,
-          Command.ListSchedules _,
+          Command.ListSchedules _ ->
+          VIEWERS;
+      case Command.ListExports _,
+          Command.ListGivenCommands _,
           Command.MayResume _,
           Command.MayDestroy _ ->
-          ALL;
+          MEMBERS;
 
       // 'doctor' on a joined host needs these lists to find blocked runs and overdue verifications.
-      case Command.ListOperations list when OPEN_LISTS.contains(list.which()) -> ALL;
+      case Command.ListOperations list when OPEN_LISTS.contains(list.which()) -> VIEWERS;
+      // needed to diagnose a lost source
+      case Command.FindOwnPlace _, Command.AskAboutPaths _, Command.ExamineDevice _ ->
+          with(RUNS, Role.GATEWAY);
+      // the console; a gateway must present a pass that an operator signed
+      case Command.RecordPass _, Command.EndPass _ -> EnumSet.of(Role.OPERATOR, Role.GATEWAY);
+      case Command.ListPasses _, Command.RevokePasses _, Command.PrepareLogin _ -> OPERATOR;
+      case Command.ReportHost _ -> VIEWERS;
       // commands for runs
       case Command.ForOperations _,
-          Command.FindOwnPlace _,
-          Command.AskAboutPaths _,
-          Command.ExamineDevice _,
           Command.ExamineTarget _,
           Command.TakeSnapshot _,
           HashRanges _,
@@ -116,7 +137,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       case Command.WriteServer _, Command.RemoveServer _ -> EnumSet.of(Role.OPERATOR, Role.CATALOG);
 
       // also allowed for other servers of the same volume
-      case Command.ListPoints _ -> ALL;
+      case Command.ListPoints _ -> VIEWERS;
       // A proxy takes a hold on the point where another archive will resume (rule R4). An archive
       // takes a hold on the point it uses to heal its own data.
       case Command.TakeHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.PROXY, Role.ARCHIVE);
@@ -160,8 +181,14 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       case PROXY ->
           record.shipping().map(Shipping::allProxies).orElse(List.of()).contains(peer.name());
       case ARCHIVE -> record.copies().contains(peer.name());
-      case CATALOG, WORKER, OPERATOR -> true;
+      case CATALOG, WORKER, GATEWAY, OPERATOR -> true;
       case CLIENT -> false;
     };
+  }
+
+  private static Set<Role> with(Set<Role> roles, Role another) {
+    Set<Role> all = EnumSet.copyOf(roles);
+    all.add(another);
+    return all;
   }
 }

@@ -1,6 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.model.Grant;
+import io.backstay.model.Pass;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
@@ -36,5 +37,15 @@ public interface GrantCheck {
   default RetentionPolicy checkShared(Signed signed, String volume) throws RefusedException {
     throw new RefusedException(
         RefusalCode.NOT_AUTHORISED, "this server does not accept shared policies");
+  }
+
+  /**
+   * Checks the signature of a console pass (rule W2). See {@link Pass#require(Pass.Right, String,
+   * io.backstay.model.Revocations, java.time.Instant)} for the remaining checks.
+   *
+   * @throws RefusedException {@code not-authorised}
+   */
+  default Pass checkPass(Signed signed) throws RefusedException {
+    throw new RefusedException(RefusalCode.NOT_AUTHORISED, "this server does not accept passes");
   }
 }

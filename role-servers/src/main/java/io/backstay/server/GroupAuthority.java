@@ -2,6 +2,7 @@ package io.backstay.server;
 
 import io.backstay.authority.Authority;
 import io.backstay.model.Grant;
+import io.backstay.model.Pass;
 import io.backstay.model.PathPermission;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -78,5 +79,10 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
         Refusal.of(RefusalCode.NOT_AUTHORISED, "the policy applies to other volumes")
             .attempted("remove old points of " + volume)
             .found("a policy for " + shared.volumes()));
+  }
+
+  @Override
+  public Pass checkPass(Signed signed) throws RefusedException {
+    return authority.verifyPass(signed);
   }
 }

@@ -267,6 +267,7 @@ final class KnownCatalog {
         signed,
         given.reservations(),
         given.paths(),
+        given.revocations(),
         false);
   }
 

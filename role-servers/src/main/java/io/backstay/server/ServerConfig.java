@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
+import io.backstay.model.WebAddress;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,6 +30,7 @@ import java.util.Optional;
  * @param temporal only for a worker
  * @param nbdListen storage servers and archives only: host:port for NBD clients with a certificate,
  *     in addition to the Unix sockets; empty for none
+ * @param web only for a gateway
  */
 public record ServerConfig(
     String group,
@@ -46,7 +48,8 @@ public record ServerConfig(
     List<String> volumeRoots,
     Optional<Temporal> temporal,
     Transfers transfers,
-    Optional<String> nbdListen) {
+    Optional<String> nbdListen,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<WebAddress> web) {
 
   /**
    * Reads the configuration from a file.

@@ -313,11 +313,11 @@ public final class ServerProcess implements AutoCloseable {
 
   /**
    * Sends a heartbeat, to detect whether this server is a clone (rule N6). A clone would send
-   * different data under the same numbers and delete data that the original needs. Workers store
-   * nothing, so a cloned worker is harmless.
+   * different data under the same numbers and delete data that the original needs. A clone of a
+   * stateless server is harmless.
    */
   private void showLife() throws IOException, InterruptedException, RefusedException {
-    if (config.role() == Role.WORKER) return;
+    if (config.role().isStateless()) return;
     try {
       signs.send();
     } catch (RefusedException e) {
@@ -358,7 +358,7 @@ public final class ServerProcess implements AutoCloseable {
       return group().stream().filter(server -> !server.name().equals(config.name())).toList();
     Map<String, ServerRecord> byHost = new TreeMap<>();
     for (ServerRecord server : group()) {
-      if (server.node().equals(config.node()) || server.role() == Role.WORKER) continue;
+      if (server.node().equals(config.node()) || server.role().isStateless()) continue;
       if (server.role() == Role.CATALOG) byHost.put(server.node(), server);
       else byHost.putIfAbsent(server.node(), server);
     }

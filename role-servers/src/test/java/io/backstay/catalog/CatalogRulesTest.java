@@ -451,7 +451,8 @@ class CatalogRulesTest {
             null,
             null,
             Optional.empty(),
-            null);
+            null,
+            PassRegister.EMPTY);
     CatalogState state =
         after(
             CatalogState.of(snapshot, 1),

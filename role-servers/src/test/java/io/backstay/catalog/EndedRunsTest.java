@@ -215,7 +215,8 @@ class EndedRunsTest {
               it.paths(),
               it.grants(),
               loss,
-              it.schedules()),
+              it.schedules(),
+              PassRegister.EMPTY),
           state.revision());
     } catch (MalformedFrameException e) {
       throw new AssertionError(e);

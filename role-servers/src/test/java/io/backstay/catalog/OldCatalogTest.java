@@ -58,7 +58,8 @@ class OldCatalogTest {
             null,
             null,
             Optional.empty(),
-            null);
+            null,
+            PassRegister.EMPTY);
     CatalogState full = CatalogState.of(snapshot, 1);
     assertThat(
             Catalogs.decide(full, Catalogs.reserve("new", OperationKind.ADD_VOLUME, "r")).reply())

@@ -82,6 +82,7 @@ final class TwinParts {
         volumeRoots,
         Optional.empty(),
         new ServerConfig.Transfers(16, TwinGroup.MIB, 5, 2),
+        Optional.empty(),
         Optional.empty());
   }
 }

@@ -6,6 +6,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
@@ -69,6 +70,7 @@ record TwinServers(Peer self, TwinGroup group) implements Servers {
         signed,
         group.reservations,
         group.permitted,
+        Revocations.NONE,
         group.isCatalogUnreachable);
   }
 }

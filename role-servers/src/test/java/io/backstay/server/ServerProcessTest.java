@@ -205,6 +205,7 @@ class ServerProcessTest {
         List.of("/"),
         Optional.empty(),
         ServerConfig.Transfers.DEFAULT,
+        Optional.empty(),
         Optional.empty());
   }
 }

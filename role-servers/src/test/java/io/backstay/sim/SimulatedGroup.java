@@ -209,6 +209,7 @@ public final class SimulatedGroup {
         List.of("/"),
         Optional.empty(),
         transfers,
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -3,6 +3,7 @@ package io.backstay.authority;
 import io.backstay.model.Grant;
 import io.backstay.model.Names;
 import io.backstay.model.OperatorList;
+import io.backstay.model.Pass;
 import io.backstay.model.PathPermission;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -142,6 +143,16 @@ public final class Authority {
     throw wrongGroup("an operator list for group " + list.group());
   }
 
+  /**
+   * Returns the pass, if a current operator of this group signed it. The caller must check its
+   * rights and expiry, and that it was not revoked.
+   *
+   * @throws RefusedException not-authorised, wrong-group
+   */
+  public Pass verifyPass(Signed signed) throws RefusedException {
+    return content(signed, verify(signed, Role.OPERATOR), Pass.class);
+  }
+
   /** Decodes the permission without verifying it, to decide whether to check its signature. */
   public static PathPermission unverifiedPaths(Signed signed) throws MalformedFrameException {
     return Cbor.read(signed.content().toArray(), PathPermission.class);
@@ -264,7 +275,8 @@ public final class Authority {
     }
   }
 
-  static String signatureAlgorithm(PublicKey key) throws GeneralSecurityException {
+  /** The JCA name of the signature algorithm for this key. */
+  public static String signatureAlgorithm(PublicKey key) throws GeneralSecurityException {
     return switch (key.getAlgorithm()) {
       case "EC" -> "SHA256withECDSA";
       case "EdDSA", "Ed25519" -> "Ed25519";

@@ -100,7 +100,7 @@ public record Subject(Peer peer, Map<String, Long> volumes) {
     return switch (peer.role()) {
       case OPERATOR -> true;
       case CLIENT -> born.isPresent() && born.get().equals(volumes.get(volume));
-      case CATALOG, STORAGE, PROXY, ARCHIVE, WORKER -> false;
+      case CATALOG, STORAGE, PROXY, ARCHIVE, WORKER, GATEWAY -> false;
     };
   }
 }

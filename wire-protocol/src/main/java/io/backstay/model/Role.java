@@ -10,6 +10,8 @@ public enum Role {
   PROXY,
   ARCHIVE,
   WORKER,
+  /** Serves the web console and the HTTP API. May only query, and forward passes (rule W1). */
+  GATEWAY,
   /** A human operator. May send any command, and signs grants with a second certificate. */
   OPERATOR,
   /** An NBD client. May use only the volumes listed in its certificate. */
@@ -18,5 +20,15 @@ public enum Role {
   @JsonValue
   public String word() {
     return name().toLowerCase(Locale.ROOT);
+  }
+
+  /** Whether servers with this role hold the data of volumes. */
+  public boolean storesVolumes() {
+    return this == STORAGE || this == PROXY || this == ARCHIVE;
+  }
+
+  /** Whether servers with this role store nothing that could be lost, or damaged by a clone. */
+  public boolean isStateless() {
+    return this == WORKER || this == GATEWAY;
   }
 }

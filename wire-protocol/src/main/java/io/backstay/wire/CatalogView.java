@@ -5,6 +5,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
@@ -21,6 +22,7 @@ import java.util.Optional;
  *     stored copy
  * @param signed the signed records by volume, to be sent to servers unchanged
  * @param paths the signed path permissions of the volumes (rule U2)
+ * @param revocations the console passes that were ended early (rule W2)
  * @param isCopy true if the catalog did not respond and these are its last known records
  */
 public record CatalogView(
@@ -32,6 +34,7 @@ public record CatalogView(
     Map<String, Signed> signed,
     List<Reservation> reservations,
     List<Signed> paths,
+    Revocations revocations,
     boolean isCopy) {
   /**
    * Maximum number of volumes in one group. Every message and workflow history that grows with the
@@ -50,7 +53,7 @@ public record CatalogView(
   /** These records, marked as a copy because the catalog is unreachable. */
   public CatalogView asCopy() {
     return new CatalogView(
-        mark, group, confirmed, servers, volumes, signed, reservations, paths, true);
+        mark, group, confirmed, servers, volumes, signed, reservations, paths, revocations, true);
   }
 
   /**

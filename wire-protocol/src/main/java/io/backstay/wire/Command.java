@@ -6,6 +6,7 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.Pass;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
@@ -559,6 +560,31 @@ public sealed interface Command {
   /** Release the operation's hold. Idempotent. */
   record ReleaseHold(String operation, String volume) implements BetweenServers {}
 
+  // ---- gateway
+
+  /**
+   * Announce that an operator is about to hand out a link to the console. The link omits the
+   * operator's certificate, so that it fits into a QR code. Answered by {@link Reply.ConsoleUrl}.
+   *
+   * @param certificate the operator's signing certificate, in DER
+   */
+  record PrepareLogin(Bytes certificate) implements Command {
+    public PrepareLogin {
+      Objects.requireNonNull(certificate, "certificate");
+    }
+  }
+
+  /**
+   * Report the facts that only the sender's host knows (rule W4). Answered by {@link Reply.Done}.
+   *
+   * @param report CBOR of the client's {@code HostReport}
+   */
+  record ReportHost(Bytes report) implements Command {
+    public ReportHost {
+      Objects.requireNonNull(report, "report");
+    }
+  }
+
   // ---- catalog
 
   /** Commands to the catalog (rule K1). */
@@ -705,6 +731,38 @@ public sealed interface Command {
       Names.require("cluster", cluster);
     }
   }
+
+  /**
+   * Record that a {@link io.backstay.model.Pass} is in use (rule W2). Answered by {@link
+   * Reply.Done}. Refused as {@code already-exists} the second time, so that a link works only once.
+   */
+  record RecordPass(Signed pass) implements ForCatalog {
+    public RecordPass {
+      Objects.requireNonNull(pass, "pass");
+    }
+  }
+
+  /** Revoke a pass because its holder signs out. Idempotent. Answered by {@link Reply.Done}. */
+  record EndPass(Signed pass) implements ForCatalog {
+    public EndPass {
+      Objects.requireNonNull(pass, "pass");
+    }
+  }
+
+  /**
+   * Revoke passes at an operator's request. Idempotent. Answered by {@link Reply.Done}.
+   *
+   * @param id empty for all passes issued so far
+   */
+  record RevokePasses(Optional<String> id) implements ForCatalog {
+    public RevokePasses {
+      if (id.isPresent() && !Pass.isId(id.get()))
+        throw new IllegalArgumentException("not the id of a pass: " + id.get());
+    }
+  }
+
+  /** List the recorded passes that are still valid. Answered by {@link Reply.Passes}. */
+  record ListPasses() implements ForCatalog {}
 
   /** Fetch an operator's grant for a run. Answered by {@link Reply.Granted}. */
   record FindGrant(String originalRunId) implements ForCatalog {}

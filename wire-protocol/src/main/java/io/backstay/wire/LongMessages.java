@@ -23,6 +23,7 @@ public final class LongMessages {
       case Command.ListVolumes list -> list.volume().isEmpty();
       case Command.ReadCatalog _,
           Command.ReadCopy _,
+          Command.ListPasses _,
           Command.ListOperations _,
           Command.AskAboutPaths _ ->
           true;

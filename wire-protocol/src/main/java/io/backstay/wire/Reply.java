@@ -7,12 +7,14 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.Cut;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.OperationReport;
+import io.backstay.model.Pass;
 import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
@@ -418,6 +420,14 @@ public sealed interface Reply {
 
   record Schedules(List<ScheduleRecord> schedules) implements Reply {}
 
+  /** Oldest first. */
+  record Passes(List<Pass> passes) implements Reply {}
+
+  /**
+   * @param url the address to open in a browser, without a trailing slash
+   */
+  record ConsoleUrl(String url) implements Reply {}
+
   record SignedRecord(Signed record) implements Reply {}
 
   /**
@@ -450,6 +460,7 @@ public sealed interface Reply {
    * @param schedules included so that a new catalog can start from a copy
    * @param paths the path permissions of the volumes (rule U2)
    * @param proof the mark, signed by the catalog, so that servers can present it later (rule U9)
+   * @param revocations the console passes that were ended early (rule W2)
    */
   record CatalogRecords(
       CatalogMark mark,
@@ -460,9 +471,11 @@ public sealed interface Reply {
       List<Reservation> reservations,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
+      Revocations revocations)
       implements Reply {
     public CatalogRecords {
+      revocations = Objects.requireNonNullElse(revocations, Revocations.NONE);
       paths = paths == null ? List.of() : List.copyOf(paths);
       schedules = schedules == null ? List.of() : List.copyOf(schedules);
       serverVersions = serverVersions == null ? Map.of() : Map.copyOf(serverVersions);
@@ -476,7 +489,16 @@ public sealed interface Reply {
         List<Signed> protections,
         List<Reservation> reservations,
         List<ScheduleRecord> schedules) {
-      this(mark, group, servers, serverVersions, protections, reservations, schedules, List.of());
+      this(
+          mark,
+          group,
+          servers,
+          serverVersions,
+          protections,
+          reservations,
+          schedules,
+          List.of(),
+          Revocations.NONE);
     }
 
     public CatalogRecords(
@@ -487,7 +509,8 @@ public sealed interface Reply {
         List<Signed> protections,
         List<Reservation> reservations,
         List<ScheduleRecord> schedules,
-        List<Signed> paths) {
+        List<Signed> paths,
+        Revocations revocations) {
       this(
           mark,
           group,
@@ -497,7 +520,8 @@ public sealed interface Reply {
           reservations,
           schedules,
           paths,
-          Optional.empty());
+          Optional.empty(),
+          revocations);
     }
 
     /** A hash of all volumes' records and paths, for comparing two states of the catalog. */
@@ -515,7 +539,8 @@ public sealed interface Reply {
           reservations,
           schedules,
           newPaths,
-          proof);
+          proof,
+          revocations);
     }
 
     public CatalogRecords provenBy(Signed signedMark) {
@@ -528,7 +553,8 @@ public sealed interface Reply {
           reservations,
           schedules,
           paths,
-          Optional.of(signedMark));
+          Optional.of(signedMark),
+          revocations);
     }
 
     public Optional<ServerRecord> server(String name) {

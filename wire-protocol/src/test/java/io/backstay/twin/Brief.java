@@ -14,6 +14,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.ReleaseOn;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
+import io.backstay.model.Revocations;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
@@ -108,7 +109,16 @@ public final class Brief {
       Map<String, Signed> signed,
       List<Reservation> reservations) {
     return new CatalogView(
-        mark, group, confirmed, servers, volumes, signed, reservations, List.of(), false);
+        mark,
+        group,
+        confirmed,
+        servers,
+        volumes,
+        signed,
+        reservations,
+        List.of(),
+        Revocations.NONE,
+        false);
   }
 
   public static Reply.Points points(List<Point> points) {

@@ -42,6 +42,8 @@ public record Problem(
     /** A process has crashed several times, and may do so again (rule G6). */
     SERVER_CRASHING(true),
     WORKER_AWAY(true),
+    /** The web console is unavailable. Backups and restores do not depend on it. */
+    GATEWAY_AWAY(false),
     TEMPORAL_AWAY(true),
     SUPERVISOR_AWAY(false),
     STORAGE_AWAY(true),
@@ -231,6 +233,11 @@ public record Problem(
         otherwise.stream()
             .map(one -> new IfGone(one.volume(), one.remedy().givenAt(host)))
             .toList());
+  }
+
+  /** This problem with a different remedy. */
+  public Problem with(Remedy other) {
+    return new Problem(kind, on, since, evidence, other, better, otherwise);
   }
 
   /** The id stays the same as long as the problem lasts. */

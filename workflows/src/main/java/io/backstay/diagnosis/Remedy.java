@@ -63,6 +63,37 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
         advice);
   }
 
+  /** This remedy, with all its commands to be typed on another host. */
+  public Remedy on(String host) {
+    return new Remedy(way, steps.stream().map(step -> step.on(host)).toList(), loses, advice);
+  }
+
+  /** The other host on which all commands must be typed; empty if there is no single such host. */
+  public Optional<String> host() {
+    List<Optional<String>> hosts =
+        steps.stream()
+            .filter(step -> !(step instanceof Step.ByHand))
+            .map(step ->
+                step instanceof Step.OnHost there
+                    ? Optional.of(there.host())
+                    : Optional.<String>empty())
+            .distinct()
+            .toList();
+    return hosts.size() == 1 ? hosts.getFirst() : Optional.empty();
+  }
+
+  /** This remedy as typed on its {@link #host}, without ssh. */
+  public Remedy typedThere() {
+    if (host().isEmpty()) return this;
+    return new Remedy(
+        way,
+        steps.stream()
+            .map(step -> step instanceof Step.OnHost there ? there.step() : step)
+            .toList(),
+        loses,
+        advice);
+  }
+
   /** Whether an operator must accept a loss. */
   public boolean needsApproval() {
     // A server that holds no data of its own can be replaced without approval.
@@ -86,7 +117,10 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
    * @param directory the group's directory, if commands must specify it with --dir
    */
   public String command(Optional<Path> directory) {
-    String backstay = directory.map("backstay --dir %s "::formatted).orElse("backstay ");
+    String backstay =
+        directory
+            .map(path -> "backstay --dir %s ".formatted(CommandOfRun.quoted(path.toString())))
+            .orElse("backstay ");
     return steps.stream()
         .map(Step::command)
         .filter(line -> !line.isEmpty())

@@ -55,14 +55,20 @@ public sealed interface Step {
     /** The shell on the other host parses the command a second time. */
     private String overSsh() {
       String line = step.command();
-      return line.contains("'")
-          ? "ssh %s \"%s\"".formatted(host, line)
-          : "ssh %s %s".formatted(host, line);
+      return "ssh %s %s"
+          .formatted(
+              CommandOfRun.quoted(host),
+              line.contains("'") ? '"' + line.replaceAll("[\"$`\\\\]", "\\\\$0") + '"' : line);
     }
   }
 
   /** A step that must be performed manually. */
   record ByHand(String task) implements Step {}
+
+  /** This step, to be performed on another host. */
+  default Step on(String host) {
+    return this instanceof ByHand || this instanceof OnHost ? this : new OnHost(host, this);
+  }
 
   /** The command line to type; empty for {@link ByHand}. */
   default String command() {

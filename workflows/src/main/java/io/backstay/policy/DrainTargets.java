@@ -87,7 +87,7 @@ public final class DrainTargets {
                                 "there is no server '%s'".formatted(server))
                             .attempted("drain " + server)
                             .next("to see the group's servers: backstay status"))));
-    if (record.role() != Role.CATALOG && record.role() != Role.WORKER) return record.role();
+    if (record.role().storesVolumes()) return record.role();
     throw new RefusedException(
         Refusal.of(RefusalCode.BAD_INPUT, "no volume depends on a " + record.role().word())
             .attempted("drain " + server)

@@ -71,7 +71,7 @@ public final class Shell {
   }
 
   /** The user who typed the command, even under sudo. */
-  String user() {
+  public String user() {
     return environment.getOrDefault("SUDO_USER", System.getProperty("user.name"));
   }
 

@@ -147,6 +147,7 @@ public final class RoleProcess {
           new ArchiveService(
               parts(process, directory), LinuxSharedMemories.ofThisMachine(), door(process));
       case WORKER -> new WorkerService(config, process.servers(), process.metrics(), time);
+      case GATEWAY -> new GatewayService(config, process, time);
       case OPERATOR, CLIENT ->
           throw new IllegalArgumentException(
               "%s: %s is not a server role".formatted(config.name(), config.role().word()));

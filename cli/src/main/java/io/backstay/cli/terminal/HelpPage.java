@@ -23,7 +23,8 @@ public final class HelpPage extends Help {
   /** The most used sections and commands come first. */
   public static final List<Section> SECTIONS =
       List.of(
-          new Section("Everyday", "status backup snapshot volume vm run check up down demo"),
+          new Section(
+              "Everyday", "status console backup snapshot volume vm run check up down demo"),
           new Section("Restore", "restore file point export verify undelete"),
           new Section(
               "Schedules, copies and retention",

@@ -69,6 +69,7 @@ class StatusTextTest {
                 Optional.of(chain),
                 archive == State.UP ? Optional.of(3L << 30) : Optional.empty(),
                 List.of("the log"),
+                Optional.empty(),
                 Optional.empty())),
         List.of(
             new Hops.AtArchive(
@@ -83,6 +84,7 @@ class StatusTextTest {
                 Optional.empty(),
                 Optional.of(2L << 30),
                 List.of("schedule offsite, every 1h"),
+                Optional.empty(),
                 Optional.empty())));
   }
 

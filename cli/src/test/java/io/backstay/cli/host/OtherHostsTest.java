@@ -177,6 +177,7 @@ class OtherHostsTest {
             List.of(),
             Optional.empty(),
             null,
+            Optional.empty(),
             Optional.empty());
     return ServerProcess.open(config, "test", FileDirectory.at(files), now);
   }

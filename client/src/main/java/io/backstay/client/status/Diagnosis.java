@@ -39,6 +39,11 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
         now, List.of(problem), List.of("anything else, because the group is not running"));
   }
 
+  /** The diagnosis of the whole group. */
+  public static Diagnosis of(StatusReport report, String catalog) {
+    return new Diagnosis(report.time(), report.problems(), unknown(report, catalog));
+  }
+
   static List<String> unknown(StatusReport report, String catalog) {
     List<String> unknown = new ArrayList<>();
     if (report.catalogConfirmed().isEmpty())
@@ -56,7 +61,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
           case PROXY ->
               unknown.add("which changes are still stored on %s".formatted(server.name()));
           case ARCHIVE -> unknown.add("which points %s has".formatted(server.name()));
-          case CATALOG, WORKER, OPERATOR, CLIENT -> {}
+          case CATALOG, WORKER, GATEWAY, OPERATOR, CLIENT -> {}
         }
     return unknown;
   }

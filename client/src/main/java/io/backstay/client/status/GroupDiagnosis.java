@@ -28,8 +28,7 @@ import java.util.TreeSet;
  * @param question asks a storage for details
  */
 record GroupDiagnosis(
-    Host host,
-    HostFacts here,
+    KnownHosts hosts,
     StatusReport servers,
     VolumeAnswers heard,
     Evidence.Question question,
@@ -48,11 +47,12 @@ record GroupDiagnosis(
 
   Result of(List<ProtectionRecord> records) throws InterruptedException {
 
-    ServerProblems byServer = new ServerProblems(servers, host, here);
-    Site site = new Site(here.restores(), byServer::starting);
-    String catalog = host.catalog().name();
+    String catalog = host().catalog().name();
+    HostFacts first = hosts.factsOf(catalog);
+    ServerProblems byServer = new ServerProblems(servers, hosts);
+    Site site = new Site(first.restores(), byServer::starting);
     Condition itsRecord =
-        here.missing().containsKey(catalog)
+        first.missing().containsKey(catalog)
             ? Condition.LOST
             : byServer.silent().contains(catalog) ? Condition.AWAY : Condition.FINE;
     List<Evidence> evidence =
@@ -72,7 +72,7 @@ record GroupDiagnosis(
     // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
     if (itsRecord == Condition.FINE && !byServer.isCatalogOld())
       unknown(problems.keySet()).forEach(one -> ofServers.add(one.problem()));
-    return host.isFirst()
+    return host().isFirst()
         ? new Result(ofServers, problems)
         : new Result(typed(ofServers), typed(problems));
   }
@@ -84,7 +84,7 @@ record GroupDiagnosis(
   }
 
   private List<Problem> typed(List<Problem> problems) {
-    return problems.stream().map(one -> one.givenAt(host.catalog().host())).toList();
+    return problems.stream().map(one -> one.givenAt(host().catalog().host())).toList();
   }
 
   private List<UnknownVolume> unknown(Set<String> known) {
@@ -93,7 +93,8 @@ record GroupDiagnosis(
     // The volume may have been added after the catalog was read.
     Set<String> now = new TreeSet<>(known);
     Optional<Reply.CatalogRecords> records =
-        question.ask(host.catalog().name(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+        question.ask(
+            host().catalog().name(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
     if (records.isEmpty()) return List.of();
     for (Signed signed : records.get().protections()) now.add(volume(signed));
     return UnknownVolume.of(now, heard.volumes());
@@ -105,5 +106,9 @@ record GroupDiagnosis(
     } catch (MalformedFrameException e) {
       throw new IllegalStateException("the catalog returned a record that cannot be read", e);
     }
+  }
+
+  private Host host() {
+    return hosts.local().host();
   }
 }

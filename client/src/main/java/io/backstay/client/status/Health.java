@@ -34,6 +34,8 @@ public record Health(Level level, int volumes, List<Finding> findings) {
    * how the volume is protected.
    */
   public record AgesMax(Optional<Duration> warning, Optional<Duration> critical) {
+    public static final AgesMax DEFAULT = new AgesMax(Optional.empty(), Optional.empty());
+
     private static final Duration MINUTES = Duration.ofMinutes(15);
     private static final Duration HOUR = Duration.ofHours(1);
 
@@ -67,11 +69,7 @@ public record Health(Level level, int volumes, List<Finding> findings) {
             ? report.problems()
             : volumes.stream().flatMap(volume -> problems(volume, report)).toList();
     for (Problem problem : problems)
-      findings.add(
-          new Finding(
-              problem.kind().isCritical() ? Level.CRITICAL : Level.WARNING,
-              problem.about(),
-              problem.line()));
+      findings.add(new Finding(level(problem), problem.about(), problem.line()));
     for (StatusReport.Volume volume : volumes) findings.addAll(about(volume, ages));
     findings.sort(Comparator.comparing(finding -> -rank(finding.level())));
     Level worst = findings.isEmpty() ? Level.OK : findings.getFirst().level();
@@ -103,18 +101,27 @@ public record Health(Level level, int volumes, List<Finding> findings) {
   }
 
   private static int urgency(StatusReport.Volume volume) {
-    AgesMax defaults = new AgesMax(Optional.empty(), Optional.empty());
-    return Stream.concat(
-            volume.problems().stream()
-                .map(one -> one.kind().isCritical() ? Level.CRITICAL : Level.WARNING),
-            about(volume, defaults).stream().map(Finding::level))
-        .mapToInt(Health::rank)
-        .max()
-        .orElse(0);
+    return rank(level(volume));
+  }
+
+  /** The volume's level with the default limits. */
+  static Level level(StatusReport.Volume volume) {
+    return worst(
+        Stream.concat(
+            volume.problems().stream().map(Health::level),
+            about(volume, AgesMax.DEFAULT).stream().map(Finding::level)));
+  }
+
+  static Level level(Problem problem) {
+    return problem.kind().isCritical() ? Level.CRITICAL : Level.WARNING;
+  }
+
+  static Level worst(Stream<Level> levels) {
+    return levels.max(Comparator.comparing(Health::rank)).orElse(Level.OK);
   }
 
   /** A known problem is worse than an unknown state. */
-  private static int rank(Level level) {
+  static int rank(Level level) {
     return switch (level) {
       case OK -> 0;
       case WARNING -> 1;
@@ -123,7 +130,8 @@ public record Health(Level level, int volumes, List<Finding> findings) {
     };
   }
 
-  private static List<Finding> about(StatusReport.Volume volume, AgesMax ages) {
+  /** The findings that have no {@link Problem}: a missing, old or unknown restore point. */
+  static List<Finding> about(StatusReport.Volume volume, AgesMax ages) {
     List<Finding> findings = new ArrayList<>();
     age(volume, ages).ifPresent(findings::add);
     if (volume.protection() == StatusReport.Protection.NONE)

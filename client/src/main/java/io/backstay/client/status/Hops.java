@@ -1,5 +1,6 @@
 package io.backstay.client.status;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import io.backstay.client.status.StatusReport.Newest;
 import io.backstay.client.status.StatusReport.State;
 import io.backstay.diagnosis.CopyRetention;
@@ -129,6 +130,7 @@ public record Hops(
    * @param chain present for a logged volume
    * @param storedBytes disk space used by images and diffs; empty if the archive is unreachable
    * @param fedBy description of where new points come from: the log, schedules or manual runs
+   * @param schedule the times of the first active schedule that adds points
    * @param retention empty if the archive or the catalog is unreachable
    */
   public record AtArchive(
@@ -143,6 +145,7 @@ public record Hops(
       Optional<Chain> chain,
       Optional<Long> storedBytes,
       List<String> fedBy,
+      @JsonIgnore Optional<String> schedule,
       Optional<CopyRetention> retention) {
     /**
      * Whether the archive is missing a diff and no reachable proxy has diffs queued for the

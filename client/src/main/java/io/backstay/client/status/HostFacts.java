@@ -1,13 +1,18 @@
 package io.backstay.client.status;
 
 import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.model.Names;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.recovery.Way;
 import io.backstay.wire.Crashes;
 import io.backstay.wire.Peer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -20,7 +25,7 @@ import java.util.Optional;
  * @param missing servers whose files are not in their directories, by name
  * @param lost servers whose files are gone, not just on an unmounted disk
  * @param lastSeen when each server of the group last responded to this host
- * @param damagedFiles present if keys or configuration files are missing
+ * @param damagedFiles keys and configuration files that are missing or damaged
  * @param misusedInvitations hosts whose invitation was also used with a different key
  * @param restores directory in which a restore needs no signature
  */
@@ -32,7 +37,7 @@ public record HostFacts(
     List<Crashes> crashes,
     List<SimulatedFailure> simulated,
     Map<String, Instant> lastSeen,
-    Optional<Problem> damagedFiles,
+    List<String> damagedFiles,
     List<String> misusedInvitations,
     String restores) {
   public static final String TEMPORAL = Peer.TEMPORAL;
@@ -68,6 +73,30 @@ public record HostFacts(
     boolean isCopy() {
       return why.code() == RefusalCode.ALREADY_RUNNING;
     }
+  }
+
+  public HostFacts {
+    processes = Map.copyOf(processes);
+    missing = Map.copyOf(missing);
+    lost = List.copyOf(lost);
+    crashes = List.copyOf(crashes);
+    simulated = List.copyOf(simulated);
+    lastSeen = Map.copyOf(lastSeen);
+    damagedFiles = List.copyOf(damagedFiles);
+    misusedInvitations = List.copyOf(misusedInvitations);
+    Objects.requireNonNull(restores, "restores");
+    // Names from a report of another host end up in suggested commands.
+    lost.forEach(name -> Names.require("server", name));
+    misusedInvitations.forEach(name -> Names.require("host", name));
+  }
+
+  /** The problem of keys or configuration files that are missing in a group's directory. */
+  public static Problem damaged(String directory, List<String> files) {
+    return new Problem(
+        Problem.Kind.GROUP_DAMAGED,
+        Problem.Subject.server("group"),
+        "missing or damaged in %s: %s".formatted(directory, String.join(", ", files)),
+        Remedy.harmless(Way.RESTART, new Step.Up(List.of())));
   }
 
   LocalProcess process(String name) {

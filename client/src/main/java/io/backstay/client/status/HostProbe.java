@@ -3,6 +3,7 @@ package io.backstay.client.status;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.List;
 
 /** Inspects the host on which a client runs. The {@code host} module implements it. */
 public interface HostProbe {
@@ -13,4 +14,9 @@ public interface HostProbe {
 
   /** Records that these servers have responded; see {@link HostFacts#lastSeen}. */
   void seen(Collection<String> servers, Instant now);
+
+  /** The current reports of other hosts. Only a gateway receives any. */
+  default List<HostReport> reports() {
+    return List.of();
+  }
 }

@@ -106,7 +106,7 @@ public record ServerDisk(
           "delete points ('backstay point delete', 'backstay apply') or enlarge the disk";
       case PROXY ->
           "find out why the archives are not accepting this proxy's diffs, or enlarge the disk";
-      case CATALOG, STORAGE, WORKER, OPERATOR, CLIENT ->
+      case CATALOG, STORAGE, WORKER, GATEWAY, OPERATOR, CLIENT ->
           "delete other files on that disk, or enlarge the disk";
     };
   }

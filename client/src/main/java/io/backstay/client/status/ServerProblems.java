@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Finds problems of servers, Temporal, the supervisor and disks. */
 final class ServerProblems {
@@ -35,7 +36,8 @@ final class ServerProblems {
           Kind.ARCHIVE_AWAY,
           Kind.PROXY_AWAY,
           Kind.TEMPORAL_AWAY,
-          Kind.WORKER_AWAY);
+          Kind.WORKER_AWAY,
+          Kind.GATEWAY_AWAY);
 
   private static final Step UP = new Step.Up(List.of());
 
@@ -52,6 +54,7 @@ final class ServerProblems {
       String trouble) {}
 
   private final StatusReport report;
+  private final KnownHosts hosts;
   private final Host local;
   private final HostFacts here;
 
@@ -63,10 +66,11 @@ final class ServerProblems {
   /**
    * @param report the status report; only its servers are used
    */
-  ServerProblems(StatusReport report, Host local, HostFacts here) {
+  ServerProblems(StatusReport report, KnownHosts hosts) {
     this.report = report;
-    this.local = local;
-    this.here = here;
+    this.hosts = hosts;
+    this.local = hosts.local().host();
+    this.here = hosts.local().facts();
     StatusReport.Temporal temporal = report.temporal();
     if (temporal.state() != StatusReport.State.UP)
       silent.add(
@@ -95,6 +99,7 @@ final class ServerProblems {
       case STORAGE -> Kind.STORAGE_AWAY;
       case PROXY -> Kind.PROXY_AWAY;
       case ARCHIVE -> Kind.ARCHIVE_AWAY;
+      case GATEWAY -> Kind.GATEWAY_AWAY;
       case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
     };
   }
@@ -105,6 +110,7 @@ final class ServerProblems {
       case STORAGE -> Kind.STORAGE_LOST;
       case PROXY -> Kind.PROXY_LOST;
       case ARCHIVE -> Kind.ARCHIVE_LOST;
+      case GATEWAY -> Kind.GATEWAY_AWAY;
       case WORKER, OPERATOR, CLIENT -> Kind.WORKER_AWAY;
     };
   }
@@ -123,7 +129,18 @@ final class ServerProblems {
         .orElse(List.of(UP));
   }
 
+  /** The problems as another host would diagnose them. */
+  private ServerProblems seenFrom(KnownHosts.Known other) {
+    return new ServerProblems(report, new KnownHosts(other, List.of()));
+  }
+
   private List<Step> starting(Silent one) {
+    Optional<KnownHosts.Known> other = hosts.reporter(one.name());
+    if (other.isPresent())
+      return seenFrom(other.get()).starting(one).stream()
+          .map(step -> step.on(other.get().address()))
+          .toList();
+
     if (isStoppedByTest(one.name())) return List.of(new Step.EndTest());
     if (isForeign(one))
       return List.of(
@@ -191,7 +208,12 @@ final class ServerProblems {
 
   List<Problem> all(List<VolumeDiagnosis> volumes) {
     List<Problem> all = new ArrayList<>(simulated());
-    here.damagedFiles().ifPresent(all::add);
+    all.addAll(damagedFiles());
+    for (KnownHosts.Known other : hosts.reported()) {
+      ServerProblems there = seenFrom(other);
+      Stream.concat(there.damagedFiles().stream(), there.invitations().stream())
+          .forEach(one -> all.add(one.with(one.remedy().on(other.address()))));
+    }
     all.addAll(unreachable(volumes));
     if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
       all.add(
@@ -208,13 +230,22 @@ final class ServerProblems {
     return all;
   }
 
+  private List<Problem> damagedFiles() {
+    return here.damagedFiles().isEmpty()
+        ? List.of()
+        : List.of(HostFacts.damaged(local.directory(), here.damagedFiles()));
+  }
+
   /** A remote host on which nothing responds gets a single finding, named after its main server. */
   private List<Problem> unreachable(List<VolumeDiagnosis> volumes) {
     Map<String, List<Silent>> byCause = new LinkedHashMap<>();
     for (Silent one : silent)
       byCause
           .computeIfAbsent(
-              host(one.name()).filter(this::isSilent).map("host "::concat).orElse(one.name()),
+              host(one.name())
+                  .filter(host -> isSilent(host) && !hosts.knows(one.name()))
+                  .map("host "::concat)
+                  .orElse(one.name()),
               _ -> new ArrayList<>())
           .add(one);
     List<Problem> problems = new ArrayList<>();
@@ -318,7 +349,7 @@ final class ServerProblems {
 
   private Problem otherHistory(StatusReport.Server server) {
     // A volume's data cannot be quarantined while clients are using it.
-    boolean keepsAside = server.role() == Role.ARCHIVE || server.role() == Role.WORKER;
+    boolean keepsAside = server.role() == Role.ARCHIVE || server.role().isStateless();
     return new Problem(
         Kind.OTHER_HISTORY,
         Subject.server(server.name()),
@@ -384,6 +415,12 @@ final class ServerProblems {
   }
 
   private Problem problem(Silent one, List<VolumeDiagnosis> volumes) {
+    Optional<KnownHosts.Known> other = hosts.reporter(one.name());
+    if (other.isPresent()) {
+      Problem there = seenFrom(other.get()).problem(one, volumes);
+      return there.with(there.remedy().on(other.get().address()));
+    }
+
     List<Problem.IfGone> otherwise =
         volumes.stream().flatMap(volume -> volume.ifGone(silent(), one.name()).stream()).toList();
     Optional<HostFacts.Missing> missing = Optional.ofNullable(here.missing().get(one.name()));
@@ -490,7 +527,9 @@ final class ServerProblems {
                 disk.trouble().orElseThrow() + recoverable(most.name())),
         Remedy.byHand(
             "free up space on the disk that contains %s/servers/%s"
-                .formatted(report.directory(), most.name())));
+                .formatted(
+                    hosts.reporter(most.name()).orElse(hosts.local()).host().directory(),
+                    most.name())));
   }
 
   /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */

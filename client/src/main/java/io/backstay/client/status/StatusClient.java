@@ -56,12 +56,17 @@ public final class StatusClient {
    *     available
    */
   public StatusReport withVolumes() throws RefusedException, IOException, InterruptedException {
-    StatusReport report = report();
+    return requireVolumes(report(), connection.catalogName());
+  }
+
+  /** The check of {@link #withVolumes}, for an existing report. */
+  public static StatusReport requireVolumes(StatusReport report, String catalog)
+      throws RefusedException {
     if (report.catalogConfirmed().isPresent()) return report;
     throw new RefusedException(
         Refusal.of(RefusalCode.UNREACHABLE, "the list of volumes is not available")
-            .attempted("query the catalog " + connection.catalogName())
-            .found(report.notUp().getOrDefault(connection.catalogName(), "the request timed out"))
+            .attempted("query the catalog " + catalog)
+            .found(report.notUp().getOrDefault(catalog, "the request timed out"))
             .next("check the servers with 'backstay status', then try again"));
   }
 
@@ -123,7 +128,8 @@ public final class StatusClient {
       StatusReport.State state,
       List<String> volumes) {}
 
-  static List<ListedServer> servers(StatusReport report) {
+  /** The servers in a report. */
+  public static List<ListedServer> servers(StatusReport report) {
     return report.servers().stream()
         .map(server ->
             new ListedServer(
@@ -165,7 +171,8 @@ public final class StatusClient {
       List<String> away,
       Optional<Long> certificateDaysLeft) {}
 
-  static List<ListedHost> hosts(List<StatusReport.Server> servers, String catalog) {
+  /** The hosts of these servers, by name. */
+  public static List<ListedHost> hosts(List<StatusReport.Server> servers, String catalog) {
     List<ListedHost> hosts = new ArrayList<>();
     servers.stream()
         .collect(

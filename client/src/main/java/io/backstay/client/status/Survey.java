@@ -63,6 +63,8 @@ public final class Survey {
   /** Collected after the responses, so that a process that has just died is seen as down. */
   private HostFacts here;
 
+  private KnownHosts hosts;
+
   private List<ServerRecord> elsewhere = List.of();
 
   private volatile List<ScheduleRecord> schedules = List.of();
@@ -112,6 +114,7 @@ public final class Survey {
     endAnswers();
     Instant now = time.now();
     here = probe.facts(now);
+    hosts = KnownHosts.of(host, here, probe.reports(), elsewhere);
     VolumeAnswers heard =
         new VolumeAnswers(
             volumes,
@@ -123,13 +126,13 @@ public final class Survey {
     CurrentOperations operations = new CurrentOperations(heard);
     askAll(operations.questions(asked)).await(ANSWER_MAX);
     CrashLoops crashes =
-        new CrashLoops(name -> here.process(name).log(), here.crashes(), elsewhere, facts, now);
+        new CrashLoops(name -> hosts.process(name).log(), here.crashes(), elsewhere, facts, now);
     StatusReport servers = servers(now, operations.all(), crashes);
     BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
     List<Problem> moved = known.map(MovedSources::in).orElse(List.of());
     GroupDiagnosis.Result diagnosis =
         new GroupDiagnosis(
-                host, here, servers, heard, this::question, all -> askAll(all).await(ANSWER_MAX))
+                hosts, servers, heard, this::question, all -> askAll(all).await(ANSWER_MAX))
             .of(records());
     List<StatusReport.Volume> reports = new ArrayList<>();
     for (ProtectionRecord record : records()) {
@@ -210,7 +213,7 @@ public final class Survey {
           if (reply instanceof Reply.WorkerFacts workerFacts)
             note(() -> workers.put(server.name(), workerFacts));
         }
-        case CATALOG, OPERATOR, CLIENT -> {}
+        case CATALOG, GATEWAY, OPERATOR, CLIENT -> {}
       }
     } catch (IOException e) {
       note(() -> {
@@ -289,19 +292,20 @@ public final class Survey {
         List.of(),
         operations,
         known.map(view -> Protocol.inUse(view.servers())).orElse(Protocol.VERSION_MAX),
-        here.simulated(),
+        hosts.factsOf(host.catalog().name()).simulated(),
         Recoverable.in(volumes),
         List.of());
   }
 
   private Optional<Long> pid(String name) {
-    return here.process(name).pid();
+    return hosts.process(name).pid();
   }
 
   private StatusReport.State state(String name, Optional<Long> pid) {
     if (facts.containsKey(name)) return StatusReport.State.UP;
-    boolean isHere = host.has(name) || name.equals(HostFacts.TEMPORAL);
-    return isHere && pid.isEmpty() ? StatusReport.State.DOWN : StatusReport.State.UNKNOWN;
+    return hosts.knows(name) && pid.isEmpty()
+        ? StatusReport.State.DOWN
+        : StatusReport.State.UNKNOWN;
   }
 
   private Optional<Instant> since(String name, StatusReport.State state) {
@@ -329,10 +333,11 @@ public final class Survey {
         answer.map(Reply.ServerFacts::software),
         answer
             .map(serverFacts -> Duration.between(now, serverFacts.certificateExpiry()).toDays())
-            .or(() -> here.process(server.name()).certificateDaysLeft()),
+            .or(() -> hosts.process(server.name()).certificateDaysLeft()),
         state == StatusReport.State.UP
             ? Optional.empty()
-            : Optional.of(host.has(server.name()) ? trouble(server.name(), pid) : trouble(server)),
+            : Optional.of(
+                hosts.knows(server.name()) ? trouble(server.name(), pid) : trouble(server)),
         answer
             .flatMap(Reply.ServerFacts::disk)
             .map(disk -> ServerDisk.of(server.name(), server.role(), disk)),
@@ -355,8 +360,8 @@ public final class Survey {
     return "%s%s; its log: %s"
         .formatted(
             seen,
-            here.process(name).lastOutput().map(words -> ", it ended with: " + words).orElse(""),
-            here.process(name).log());
+            hosts.process(name).lastOutput().map(words -> ", it ended with: " + words).orElse(""),
+            hosts.process(name).log());
   }
 
   /** Why a remote server is not UP. The details are available only on its own host. */
@@ -370,8 +375,9 @@ public final class Survey {
 
   private StatusReport.Temporal temporal() {
     Host.Temporal place = host.temporal();
-    Optional<Long> pid = place.embedded() ? pid(HostFacts.TEMPORAL) : Optional.empty();
-    boolean gone = place.embedded() && pid.isEmpty();
+    boolean embedded = hosts.knows(HostFacts.TEMPORAL);
+    Optional<Long> pid = embedded ? pid(HostFacts.TEMPORAL) : Optional.empty();
+    boolean gone = embedded && pid.isEmpty();
     StatusReport.State state =
         facts.containsKey(HostFacts.TEMPORAL)
             ? StatusReport.State.UP
@@ -380,7 +386,7 @@ public final class Survey {
         place.address(),
         place.uiUrl(),
         pid,
-        place.embedded(),
+        embedded,
         place.namespace(),
         state,
         since(HostFacts.TEMPORAL, state),
@@ -388,11 +394,12 @@ public final class Survey {
             ? Optional.of(
                 "it is not running%s; see the log: %s"
                     .formatted(
-                        here.process(HostFacts.TEMPORAL)
+                        hosts
+                            .process(HostFacts.TEMPORAL)
                             .lastOutput()
                             .map(words -> ", it ended with: " + words)
                             .orElse(""),
-                        here.process(HostFacts.TEMPORAL).log()))
+                        hosts.process(HostFacts.TEMPORAL).log()))
             : Optional.ofNullable(troubles.get(HostFacts.TEMPORAL)));
   }
 

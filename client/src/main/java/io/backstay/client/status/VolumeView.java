@@ -128,6 +128,10 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
         chain.map(Hops.Chain::of),
         archive(server).flatMap(Reply.ArchiveFacts::storedBytes),
         fedBy(server),
+        heard.lateness().feeding(record, server).stream()
+            .filter(one -> !one.paused())
+            .map(one -> Lateness.words(one.when()))
+            .findFirst(),
         facts(server)
             .filter(_ -> heard.lateness().isKnown())
             .map(facts ->

@@ -45,7 +45,7 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
     processes.put(Member.SUPERVISOR, process(table, Member.SUPERVISOR, now));
     processes.put(HostFacts.UPKEEP, process(table, HostFacts.UPKEEP, Optional.empty(), now));
     LostServers lost = LostServers.find(layout, group);
-    GroupFiles files = new GroupFiles(layout);
+
     return new HostFacts(
         processes,
         table.load(),
@@ -54,7 +54,7 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
         new CrashLog(layout).all(now),
         layout.simulatedFailures().at(now),
         Confirmations.read(layout.confirmations()).all(),
-        Optional.of(files.broken()).filter(broken -> !broken.isEmpty()).map(files::problem),
+        new GroupFiles(layout).broken(),
         List.copyOf(new MisusedInvitations(layout).hosts()),
         layout.restores().toString());
   }

@@ -1,8 +1,5 @@
 package io.backstay.host.group;
 
-import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.Step;
 import io.backstay.host.kit.KeptFile;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.Refusal;
@@ -10,7 +7,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.recovery.Way;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,14 +104,6 @@ public final class GroupFiles {
   private static void addPairs(List<String> names, String name, boolean signs) {
     names.addAll(List.of(name + ".crt", name + ".key"));
     if (signs) names.addAll(List.of(name + "-signing.crt", name + "-signing.key"));
-  }
-
-  public Problem problem(List<String> broken) {
-    return new Problem(
-        Problem.Kind.GROUP_DAMAGED,
-        Problem.Subject.server("group"),
-        "missing or damaged in %s: %s".formatted(layout.directory(), String.join(", ", broken)),
-        Remedy.harmless(Way.RESTART, new Step.Up(List.of())));
   }
 
   /**

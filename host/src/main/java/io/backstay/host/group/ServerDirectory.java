@@ -84,7 +84,7 @@ public final class ServerDirectory {
   public static boolean isOf(Role role) {
     return switch (role) {
       case CATALOG, STORAGE, PROXY, ARCHIVE -> true;
-      case WORKER, OPERATOR, CLIENT -> false; // These roles store no data.
+      case WORKER, GATEWAY, OPERATOR, CLIENT -> false; // These roles store no data.
     };
   }
 

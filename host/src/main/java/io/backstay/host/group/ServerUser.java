@@ -81,7 +81,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   private static boolean needsRoot(Role role) {
     return switch (role) {
       case STORAGE, ARCHIVE -> true;
-      case CATALOG, PROXY, WORKER -> false;
+      case CATALOG, PROXY, WORKER, GATEWAY -> false;
       case OPERATOR, CLIENT -> throw new IllegalArgumentException("no server: " + role.word());
     };
   }

@@ -396,6 +396,7 @@ public final class Setup implements Closeable {
             List.of(),
             temporal,
             null,
+            Optional.empty(),
             Optional.empty());
     SmallFile.replace(file, Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }

@@ -14,6 +14,7 @@ import io.backstay.host.group.Setup;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.PathPermission;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
@@ -62,7 +63,8 @@ class MovedPathsTest {
             List.of(),
             List.of(),
             List.of(),
-            List.of(there)));
+            List.of(there),
+            Revocations.NONE));
   }
 
   @Test

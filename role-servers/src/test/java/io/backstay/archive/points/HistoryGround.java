@@ -227,6 +227,7 @@ final class HistoryGround {
         List.of("/"),
         Optional.empty(),
         new ServerConfig.Transfers(16, MIB, 5, 2),
+        Optional.empty(),
         Optional.empty());
   }
 

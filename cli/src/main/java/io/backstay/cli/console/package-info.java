@@ -1,0 +1,2 @@
+/** Links and tokens for the web console and the HTTP API. */
+package io.backstay.cli.console;

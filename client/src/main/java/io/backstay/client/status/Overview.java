@@ -1,0 +1,125 @@
+package io.backstay.client.status;
+
+import io.backstay.wire.CatalogView;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * The answers to three questions (rule W5): can everything be restored, up to which moment, and
+ * what must be done now.
+ *
+ * @param time when the servers were surveyed
+ * @param level the worst level of all rows and findings; UNKNOWN if the volume list is unavailable
+ * @param rows worst first
+ * @param findings in repair order, followed by missing and old restore points
+ * @param unknown what could not be determined
+ * @param servers empty if the viewer's pass covers only some volumes
+ * @param temporal the state of the server that runs the workflows
+ * @param running operations in progress
+ * @param unprotected virtual machines that have no backup
+ */
+public record Overview(
+    String group,
+    Instant time,
+    Health.Level level,
+    List<Row> rows,
+    List<Advice> findings,
+    List<String> unknown,
+    List<StatusReport.Server> servers,
+    StatusReport.State temporal,
+    List<CurrentOperation> running,
+    List<Unprotected> unprotected) {
+
+  /** Whether a row is a single volume, or a virtual machine with all its disks. */
+  public enum Kind {
+    VOLUME,
+    MACHINE
+  }
+
+  /** Whether an archive has just confirmed a restore point. */
+  public enum Restorable {
+    YES,
+    UNKNOWN,
+    NO
+  }
+
+  /**
+   * A volume or a virtual machine. A machine has the worst values of its volumes.
+   *
+   * @param id unique among the rows: the volume's name, or "vm:" and the machine's UUID
+   * @param volumes the volumes of the row; for a machine, its disks followed by its definition
+   * @param upTo the newest moment that an archive can restore now
+   * @param why the most important reason why the level is not OK
+   * @param backup how new points are made: "continuous", a schedule's times, or "manual"
+   * @param copies the archives
+   * @param proven time of the newest point that was verified against the source
+   */
+  public record Row(
+      String id,
+      String name,
+      Kind kind,
+      List<String> volumes,
+      Health.Level level,
+      Restorable restorable,
+      StatusReport.Protection protection,
+      Optional<Instant> upTo,
+      Optional<String> why,
+      String backup,
+      List<String> copies,
+      Optional<Instant> proven,
+      long sizeBytes) {}
+
+  /**
+   * A finding, with the place to fix it (rule W6).
+   *
+   * @param host the host on which to type {@code finding.next}; empty if the command uses ssh
+   */
+  public record Advice(Health.Level level, Finding finding, Optional<String> host) {}
+
+  /** A virtual machine that has no backup. */
+  public record Unprotected(String name, String host) {}
+
+  /**
+   * @param reports the current reports of the hosts
+   */
+  public static Overview of(
+      StatusReport report, Optional<CatalogView> catalog, List<HostReport> reports) {
+    if (catalog.isEmpty() || report.catalogConfirmed().isEmpty())
+      return new Overview(
+          report.group(),
+          report.time(),
+          Health.Level.UNKNOWN,
+          List.of(),
+          List.of(),
+          List.of("which volumes exist: the catalog does not answer"),
+          report.servers(),
+          report.temporal().state(),
+          List.of(),
+          List.of());
+    return new OverviewFacts(report, catalog.get(), reports).overview();
+  }
+
+  /** The part of this overview that concerns only the given volumes. */
+  public Overview only(Predicate<String> volumes) {
+    List<Row> shown =
+        rows.stream().filter(row -> row.volumes().stream().allMatch(volumes)).toList();
+    List<Advice> advice =
+        findings.stream()
+            .filter(one -> one.finding().volume().filter(volumes).isPresent())
+            .toList();
+    Health.Level worst = rows.isEmpty() ? level : Health.worst(shown.stream().map(Row::level));
+    return new Overview(
+        group,
+        time,
+        worst,
+        shown,
+        advice,
+        unknown,
+        List.of(),
+        temporal,
+        running.stream().filter(one -> volumes.test(one.volume())).toList(),
+        List.of());
+  }
+}

@@ -1,0 +1,2 @@
+/** The routes of /api/v1, by subject. */
+package io.backstay.gateway.api;

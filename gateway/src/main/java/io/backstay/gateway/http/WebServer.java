@@ -1,0 +1,122 @@
+package io.backstay.gateway.http;
+
+import io.backstay.client.connection.Failure;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.WebAddress;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.eclipse.jetty.http.HttpHeader;
+import org.eclipse.jetty.http.HttpStatus;
+import org.eclipse.jetty.server.HttpConfiguration;
+import org.eclipse.jetty.server.HttpConnectionFactory;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.server.Server;
+import org.eclipse.jetty.server.ServerConnector;
+import org.eclipse.jetty.util.Callback;
+import org.eclipse.jetty.util.thread.VirtualThreadPool;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Jetty, configured for the console. Each request runs on its own virtual thread. */
+public final class WebServer implements AutoCloseable {
+  private static final int HEADER_BYTES_MAX = 16 * 1024;
+
+  /** How long a client may stall an answer, such as a paused download. */
+  private static final Duration STALL_MAX = Duration.ofMinutes(1);
+
+  private static final int ACCEPT_QUEUE = 512;
+  private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
+
+  private final WebAddress address;
+  private final Time time;
+  private final Connections connections;
+  private final Server server = new Server(new VirtualThreadPool());
+  private Optional<Thread> upkeep = Optional.empty();
+
+  public WebServer(
+      WebAddress address, List<Route> routes, Call.Context context, MeterRegistry metrics) {
+    this.address = address;
+    this.time = context.time();
+    this.connections = new Connections(time);
+    server.setHandler(new Router(routes, context, new Origins(address), connections, metrics));
+    server.setErrorHandler(WebServer::malformed);
+  }
+
+  /**
+   * @throws IOException if the address cannot be used
+   */
+  public void start() throws IOException {
+    HttpConfiguration settings = new HttpConfiguration();
+    settings.setSendServerVersion(false);
+    settings.setRequestHeaderSize(HEADER_BYTES_MAX);
+    // Jetty would keep a cache of about 100 KiB for each connection.
+    settings.setHeaderCacheSize(0);
+    HttpConnectionFactory http = new HttpConnectionFactory(settings);
+    http.addEventListener(connections);
+    ServerConnector connector = new ServerConnector(server, 1, 1, http);
+    connector.setHost(ServerRecord.hostOf(address.listen()));
+    connector.setPort(Integer.parseInt(address.listen().replaceFirst(".*:", "")));
+    connector.setIdleTimeout(STALL_MAX.toMillis());
+    connector.setAcceptQueueSize(ACCEPT_QUEUE);
+    server.addConnector(connector);
+    try {
+      server.start();
+    } catch (Exception e) {
+      throw new IOException(
+          "cannot serve the console at %s: %s"
+              .formatted(
+                  address.listen(), Objects.requireNonNullElse(e.getCause(), e).getMessage()),
+          e);
+    }
+    upkeep = Optional.of(time.fork("close idle connections", this::closeIdle));
+    LOG.info("the console is at {}", address.origin());
+  }
+
+  private void closeIdle() {
+    try {
+      while (true) {
+        time.sleep(Duration.ofSeconds(1));
+        connections.closeSurplus();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Answers a request that Jetty has rejected. Jetty's own page would quote the request. */
+  private static boolean malformed(Request request, Response response, Callback done)
+      throws IOException {
+    Answer.secure(response);
+    response.getHeaders().put(HttpHeader.CONTENT_TYPE, "application/json");
+    Failure failure =
+        Failure.usage(
+            "the request is malformed or too large: " + HttpStatus.getMessage(response.getStatus()),
+            "",
+            "");
+    response.write(
+        true, ByteBuffer.wrap(Cbor.json().writeValueAsBytes(new Failure.Report(failure))), done);
+    return true;
+  }
+
+  public int port() {
+    return ((ServerConnector) server.getConnectors()[0]).getLocalPort();
+  }
+
+  @Override
+  public void close() {
+    upkeep.ifPresent(Thread::interrupt);
+    try {
+      server.stop();
+    } catch (Exception e) {
+      LOG.warn("the web server did not stop cleanly", e);
+    }
+  }
+}

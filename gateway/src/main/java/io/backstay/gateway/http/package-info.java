@@ -1,0 +1,2 @@
+/** The HTTP server: limits, origin checks, routing and static files. */
+package io.backstay.gateway.http;
