@@ -70,7 +70,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     group.variables.putAll(variables);
     List<String> up = new ArrayList<>(List.of("up", "--while"));
     up.add(Long.toString(ProcessHandle.current().pid()));
-    up.addAll(List.of(more));
+    up.addAll(ScratchGroup.withoutGateway(more));
     group.succeeded(group.start(up.toArray(String[]::new)).await());
     return group;
   }

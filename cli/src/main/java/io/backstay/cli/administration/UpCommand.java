@@ -2,6 +2,7 @@ package io.backstay.cli.administration;
 
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.StatusReport;
+import io.backstay.host.group.ConsoleOptions;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Hosts;
@@ -57,6 +58,13 @@ public final class UpCommand extends ShellCommand {
       paramLabel = "N",
       description = "Number of archives (a0, a1 ...). Default: 1, or the current number.")
   private Integer archives;
+
+  @Option(
+      names = "--gateways",
+      paramLabel = "N",
+      description =
+          "Number of gateways (g0, g1 ...), which serve the web console and the HTTP API; 0 for none. Default: 1 for a new group, or the current number.")
+  private Integer gateways;
 
   @Option(
       names = "--address",
@@ -121,7 +129,9 @@ public final class UpCommand extends ShellCommand {
             labels,
             test,
             address,
-            listen);
+            listen,
+            new ConsoleOptions(
+                true, Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()));
     GroupFile file = shell.localGroup().up(options, replaced, shell::note);
     StatusReport report = shell.localGroup().client(file).status().report();
     double seconds = (shell.time().nanos() - begun) / 1e9;
@@ -133,8 +143,13 @@ public final class UpCommand extends ShellCommand {
     print(
         report,
         _ ->
-            "up in %.1f s: group %s in %s%n%s"
-                .formatted(seconds, file.group(), layout.directory(), administration(file)));
+            "up in %.1f s: group %s in %s%n%s%s"
+                .formatted(
+                    seconds,
+                    file.group(),
+                    layout.directory(),
+                    administration(file),
+                    console(file)));
     return 0;
   }
 
@@ -147,11 +162,19 @@ public final class UpCommand extends ShellCommand {
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
   }
 
+  private static String console(GroupFile group) {
+    return group.consoles().values().stream()
+        .findFirst()
+        .map(web -> "%nconsole: %s (to sign in: backstay console)".formatted(web.origin()))
+        .orElse("");
+  }
+
   private Map<Role, Integer> servers() {
     Map<Role, Integer> servers = new EnumMap<>(Role.class);
     if (storages != null) servers.put(Role.STORAGE, storages);
     if (proxies != null) servers.put(Role.PROXY, proxies);
     if (archives != null) servers.put(Role.ARCHIVE, archives);
+    if (gateways != null) servers.put(Role.GATEWAY, gateways);
     return servers;
   }
 }

@@ -80,7 +80,15 @@ public class ScratchGroup {
   public JsonNode up(String... more) throws RefusedException {
     String pid = Long.toString(ProcessHandle.current().pid());
     return succeed(
-        Stream.concat(Stream.of("up", "--while", pid), Stream.of(more)).toArray(String[]::new));
+        Stream.concat(Stream.of("up", "--while", pid), withoutGateway(more).stream())
+            .toArray(String[]::new));
+  }
+
+  /** Options for {@code up} that save the time of starting a gateway, unless they ask for one. */
+  public static List<String> withoutGateway(String... options) {
+    List<String> all = new ArrayList<>(List.of(options));
+    if (!all.contains("--gateways")) all.addAll(List.of("--gateways", "0"));
+    return all;
   }
 
   /** Runs a command line to completion, as in a shell without a terminal. */

@@ -32,7 +32,7 @@ final class MachineGroup implements AutoCloseable {
 
   static MachineGroup up(Path directory, TestMachine machine) throws Exception {
     MachineGroup group = new MachineGroup(directory, machine);
-    group.other("up", "--while", Long.toString(ProcessHandle.current().pid()));
+    group.other("up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
     return group;
   }
 

@@ -7,16 +7,20 @@ import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.WebAddress;
 import io.backstay.net.HostPort;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -29,12 +33,13 @@ import java.util.stream.Stream;
  * @param format format version of this file
  * @param group id of the group; part of every certificate
  * @param node name of this host in the group
- * @param servers catalog, storages, proxies, archives, workers, in the order in which they are
- *     started
+ * @param servers catalog, storages, proxies, archives, workers, gateways, in the order in which
+ *     they are started
  * @param removed names of servers that left the group, or are about to leave it (rule R9). These
  *     names are never reused, because the old server's files may still exist
  * @param test whether failures may be simulated in the group (rule P18)
  * @param hosts how other hosts reach this one; empty in a single-host group
+ * @param consoles where each of this host's gateways serves the console
  */
 public record GroupFile(
     int format,
@@ -45,7 +50,8 @@ public record GroupFile(
     List<ServerRecord> servers,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Set<String> removed,
     Boolean test,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Hosts> hosts,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, WebAddress> consoles) {
   public static final int FORMAT = 1;
   public static final String LOOPBACK = "127.0.0.1:";
   private static final Pattern PORT = Pattern.compile(":(\\d{1,5})(/|$)");
@@ -115,6 +121,9 @@ public record GroupFile(
     Objects.requireNonNull(temporal, "temporal");
     servers = List.copyOf(servers);
     removed = removed == null ? Set.of() : Set.copyOf(removed);
+    Map<String, WebAddress> known = new TreeMap<>(consoles == null ? Map.of() : consoles);
+    known.keySet().retainAll(servers.stream().map(ServerRecord::name).toList());
+    consoles = Collections.unmodifiableMap(known);
     test = test != null && test; // Earlier releases did not write this field.
     if (format != FORMAT) {
       throw new IllegalArgumentException(
@@ -152,7 +161,7 @@ public record GroupFile(
       Instant made,
       TemporalPlace temporal,
       List<ServerRecord> servers) {
-    this(format, group, node, made, temporal, servers, Set.of(), false, Optional.empty());
+    this(format, group, node, made, temporal, servers, Set.of(), false, Optional.empty(), Map.of());
   }
 
   /**
@@ -165,7 +174,16 @@ public record GroupFile(
   public static GroupFile joined(
       String group, String node, Instant now, TemporalPlace temporal, boolean test, Hosts hosts) {
     return new GroupFile(
-        FORMAT, group, node, now, temporal, List.of(), Set.of(), test, Optional.of(hosts));
+        FORMAT,
+        group,
+        node,
+        now,
+        temporal,
+        List.of(),
+        Set.of(),
+        test,
+        Optional.of(hosts),
+        Map.of());
   }
 
   /** The group file after a joined host takes over from the first host. Keeps names and ports. */
@@ -198,7 +216,9 @@ public record GroupFile(
         all,
         removed,
         test,
-        Optional.of(now));
+        Optional.of(now),
+        // The lost host's addresses and TLS files do not exist here, so its gateways get new ports.
+        joined.consoles());
   }
 
   /**
@@ -231,16 +251,18 @@ public record GroupFile(
                         server.metricsAddress())
                     .withLabels(server.labels()))
             .toList();
-    return new GroupFile(format, group, name, made, temporal, moved, removed, test, hosts);
+    return new GroupFile(
+        format, group, name, made, temporal, moved, removed, test, hosts, consoles);
   }
 
   public GroupFile with(TemporalPlace place) {
-    return new GroupFile(format, group, node, made, place, servers, removed, test, hosts);
+    return new GroupFile(format, group, node, made, place, servers, removed, test, hosts, consoles);
   }
 
   /** A copy with the given servers. */
   public GroupFile with(List<ServerRecord> newServers) {
-    return new GroupFile(format, group, node, made, temporal, newServers, removed, test, hosts);
+    return new GroupFile(
+        format, group, node, made, temporal, newServers, removed, test, hosts, consoles);
   }
 
   /**
@@ -249,12 +271,18 @@ public record GroupFile(
   public GroupFile removing(String server) {
     Set<String> names = new TreeSet<>(removed);
     names.add(server);
-    return new GroupFile(format, group, node, made, temporal, servers, names, test, hosts);
+    return new GroupFile(
+        format, group, node, made, temporal, servers, names, test, hosts, consoles);
   }
 
   public GroupFile with(Hosts hosts) {
     return new GroupFile(
-        format, group, node, made, temporal, servers, removed, test, Optional.of(hosts));
+        format, group, node, made, temporal, servers, removed, test, Optional.of(hosts), consoles);
+  }
+
+  GroupFile withConsoles(Map<String, WebAddress> newConsoles) {
+    return new GroupFile(
+        format, group, node, made, temporal, servers, removed, test, hosts, newConsoles);
   }
 
   /** Names that must not be assigned to new servers. */
@@ -280,6 +308,7 @@ public record GroupFile(
             .map(port -> Integer.parseInt(port.group(1)))
             .collect(Collectors.toCollection(TreeSet::new));
     hosts.ifPresent(known -> ports.add(known.invitationPort()));
+    consoles.values().forEach(console -> ports.add(port(console.listen())));
     return ports;
   }
 

@@ -2,6 +2,7 @@ package io.backstay.host.group;
 
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -13,12 +14,13 @@ import java.util.Set;
  * @param temporal host:port of an existing Temporal server; used only when the group is created
  * @param namespace the group's namespace on that server
  * @param onlyWhile stop the group when this process exits
- * @param servers number of storages, proxies and archives; the default is one of each for a new
- *     group, and the current number otherwise
+ * @param servers number of storages, proxies, archives and gateways; the default is one of each for
+ *     a new group (for gateways, see {@code console}), and the current number otherwise
  * @param labels labels for the new servers
  * @param test whether failures may be simulated; used only when the group is created
  * @param address address for connections from other hosts; empty to keep the group's setting
  * @param listen IP address that the servers listen on; used only with {@code address}
+ * @param console settings of the gateways
  */
 public record GroupOptions(
     Optional<String> temporal,
@@ -28,11 +30,13 @@ public record GroupOptions(
     Map<String, String> labels,
     boolean test,
     Optional<String> address,
-    String listen) {
+    String listen,
+    ConsoleOptions console) {
   public static final GroupOptions DEFAULT =
       new GroupOptions(Optional.empty(), Optional.empty(), Optional.empty());
   private static final String NAMESPACE = "backstay";
-  private static final Set<Role> SEVERAL = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+  private static final Set<Role> SEVERAL =
+      Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.GATEWAY);
 
   /** There is no benefit to running more servers than this on one host. */
   private static final int SERVERS_MAX = 9;
@@ -53,6 +57,28 @@ public record GroupOptions(
     this(temporal, namespace, onlyWhile, servers, labels, test, Optional.empty(), Hosts.EVERYWHERE);
   }
 
+  /** For a group whose gateways, if any, keep their settings. */
+  public GroupOptions(
+      Optional<String> temporal,
+      Optional<String> namespace,
+      Optional<Long> onlyWhile,
+      Map<Role, Integer> servers,
+      Map<String, String> labels,
+      boolean test,
+      Optional<String> address,
+      String listen) {
+    this(
+        temporal,
+        namespace,
+        onlyWhile,
+        servers,
+        labels,
+        test,
+        address,
+        listen,
+        ConsoleOptions.UNCHANGED);
+  }
+
   /** The defaults for a group that must stop with this process, even if the process is killed. */
   public static GroupOptions onlyWhileThisProcess() {
     return new GroupOptions(
@@ -69,7 +95,8 @@ public record GroupOptions(
         labels,
         test,
         Optional.of(newAddress),
-        Hosts.EVERYWHERE);
+        Hosts.EVERYWHERE,
+        console);
   }
 
   public String temporalNamespace() {
@@ -78,8 +105,21 @@ public record GroupOptions(
 
   /** A copy of these options with the given number of servers for a role. */
   public GroupOptions with(Role role, int number) {
+    Map<Role, Integer> numbers = new HashMap<>(servers);
+    numbers.put(role, number);
     return new GroupOptions(
-        temporal, namespace, onlyWhile, Map.of(role, number), labels, test, address, listen);
+        temporal, namespace, onlyWhile, numbers, labels, test, address, listen, console);
+  }
+
+  public GroupOptions with(ConsoleOptions newConsole) {
+    return new GroupOptions(
+        temporal, namespace, onlyWhile, servers, labels, test, address, listen, newConsole);
+  }
+
+  /** The number of servers per role that a new group starts with. */
+  Map<Role, Integer> serversOfNewGroup() {
+    boolean addsGateway = console.gatewayByDefault() && !servers.containsKey(Role.GATEWAY);
+    return addsGateway ? with(Role.GATEWAY, 1).servers() : servers;
   }
 
   public GroupOptions {
@@ -91,10 +131,11 @@ public record GroupOptions(
     servers = Map.copyOf(servers);
     labels = ServerRecord.checked(labels);
     servers.forEach((role, number) -> {
-      if (!SEVERAL.contains(role) || number < 1 || number > SERVERS_MAX)
+      int least = role == Role.GATEWAY ? 0 : 1;
+      if (!SEVERAL.contains(role) || number < least || number > SERVERS_MAX)
         throw new IllegalArgumentException(
-            "a group on one host can have 1 to %d servers with role %s; got %d"
-                .formatted(SEVERAL.contains(role) ? SERVERS_MAX : 1, role.word(), number));
+            "a group on one host can have %d to %d servers with role %s; got %d"
+                .formatted(least, SEVERAL.contains(role) ? SERVERS_MAX : 1, role.word(), number));
     });
   }
 }

@@ -20,7 +20,7 @@ public record Member(String name, List<String> command) {
 
   /** Shutdown order: dependants first, in the direction that log data flows. */
   private static final List<Role> STOPPED =
-      List.of(Role.WORKER, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.CATALOG);
+      List.of(Role.GATEWAY, Role.WORKER, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.CATALOG);
 
   public Member {
     command = List.copyOf(command);

@@ -13,13 +13,14 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The servers that a group should have: one per role, unless more are requested. A name is the
- * role's initial plus a number: "p0", "p1". Servers can be added later; existing ones are kept.
+ * The servers that a group should have: one per role, unless more are requested. Gateways are
+ * optional. A name is the role's initial plus a number: "p0", "p1". Servers can be added later;
+ * existing ones are kept.
  */
 public final class Roster {
   /** The order in which servers are started and listed in the group file. */
   static final List<Role> ROLES =
-      List.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.WORKER);
+      List.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.WORKER, Role.GATEWAY);
 
   private final List<ServerRecord> present;
   private final Set<String> taken;
@@ -46,7 +47,8 @@ public final class Roster {
     List<Seat> seats = new ArrayList<>();
     for (Role role : ROLES) {
       List<String> names = names(role);
-      int number = wished.getOrDefault(role, Math.max(1, names.size()));
+      int least = role == Role.GATEWAY ? 0 : 1;
+      int number = wished.getOrDefault(role, Math.max(least, names.size()));
       if (number < names.size()) throw tooMany(role, number, names);
       seats.addAll(more(role, number - names.size()));
     }

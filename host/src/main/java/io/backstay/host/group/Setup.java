@@ -8,6 +8,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.seam.Time;
 import io.backstay.server.ServerConfig;
@@ -23,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 
@@ -55,6 +57,7 @@ public final class Setup implements Closeable {
   public GroupFile make(GroupOptions options) throws IOException, RefusedException {
     layout.make();
     GroupFile group = layout.exists() ? existing(options) : choose(options);
+    group = withConsoles(group, options.console());
     Path caFile =
         group.isOfFirstHost() ? certificates(group) : layout.authority().resolve("ca.crt");
     if (group.temporal().embedded()) group = TemporalServer.configure(layout, group);
@@ -195,7 +198,7 @@ public final class Setup implements Closeable {
 
   private GroupFile choose(GroupOptions options) throws IOException, RefusedException {
     Roster nobody = new Roster(List.of(), Set.of());
-    List<Roster.Seat> seats = nobody.lacking(options.servers());
+    List<Roster.Seat> seats = nobody.lacking(options.serversOfNewGroup());
     List<Integer> ports = ports(options, TEMPORAL_PORTS + 2 * seats.size());
     Optional<Hosts> hosts = Optional.empty();
     if (options.address().isPresent())
@@ -217,7 +220,8 @@ public final class Setup implements Closeable {
                     options.labels())),
             Set.of(),
             options.test(),
-            hosts);
+            hosts,
+            Map.of());
     group.write(layout);
     return group;
   }
@@ -293,6 +297,26 @@ public final class Setup implements Closeable {
     return grown;
   }
 
+  /** Gives each new gateway a loopback port, and applies the options. */
+  private GroupFile withConsoles(GroupFile group, ConsoleOptions options) throws IOException {
+    Set<Integer> own = group.ports();
+    IntPredicate usable = port -> !own.contains(port) && free.test(port);
+    Map<String, WebAddress> consoles = new TreeMap<>();
+    for (ServerRecord gateway : group.servers(Role.GATEWAY)) {
+      WebAddress current = group.consoles().get(gateway.name());
+      if (current == null) {
+        Optional<Integer> port = rootPort(usable);
+        current =
+            new WebAddress(
+                GroupFile.LOOPBACK + (port.isPresent() ? port.get() : claim(1, usable).getFirst()));
+      }
+      consoles.put(gateway.name(), options.applyTo(current, consoles.size()));
+    }
+    GroupFile changed = group.withConsoles(consoles);
+    if (!changed.equals(group)) changed.write(layout);
+    return changed;
+  }
+
   private List<Integer> claim(int count, IntPredicate usable) throws IOException {
     List<Integer> ports = new ArrayList<>();
     while (ports.size() < count) {
@@ -337,7 +361,7 @@ public final class Setup implements Closeable {
     GroupFile.TemporalPlace own =
         new GroupFile.TemporalPlace(
             GroupFile.LOOPBACK + ports.get(0),
-            "http://" + GroupFile.LOOPBACK + uiPort().orElse(ports.get(1)),
+            "http://" + GroupFile.LOOPBACK + rootPort(free).orElse(ports.get(1)),
             namespace,
             true);
     return hosts.map(own::announced).orElse(own);
@@ -345,10 +369,10 @@ public final class Setup implements Closeable {
 
   /**
    * Other users must not be able to listen on this port, because an open browser tab keeps sending
-   * the web UI's secret path while the group is stopped (rule U1).
+   * the web UI's secret path, or the console's token, while the group is stopped (rules U1, W1).
    */
-  private Optional<Integer> uiPort() {
-    Optional<Ports> port = Ports.ofRoot(time.random(), free);
+  private Optional<Integer> rootPort(IntPredicate usable) {
+    Optional<Ports> port = Ports.ofRoot(time.random(), usable);
     port.ifPresent(claimed::add);
     return port.map(ports -> ports.list().getFirst());
   }
@@ -375,8 +399,10 @@ public final class Setup implements Closeable {
     Path file = layout.config(server.name());
     Optional<ServerConfig.Temporal> temporal =
         server.role() == Role.WORKER ? Optional.of(temporal(group)) : Optional.empty();
+    Optional<WebAddress> web = Optional.ofNullable(group.consoles().get(server.name()));
     if (Files.exists(file)) {
-      if (temporal.isPresent()) change(file, temporal.get());
+      if (temporal.isPresent()) change(file, "temporal", temporal.get());
+      if (web.isPresent()) change(file, "web", web.get());
       return;
     }
     ServerConfig config =
@@ -397,7 +423,7 @@ public final class Setup implements Closeable {
             temporal,
             null,
             Optional.empty(),
-            Optional.empty());
+            web);
     SmallFile.replace(file, Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 
@@ -414,12 +440,12 @@ public final class Setup implements Closeable {
                     name, layout.clusterAuthority().toString(), place.payloadKey())));
   }
 
-  /** Temporal's address may have changed since the worker was created. */
-  private static void change(Path file, ServerConfig.Temporal temporal) throws IOException {
+  /** Updates one section: the address of Temporal or of the console may have changed. */
+  private static void change(Path file, String section, Object value) throws IOException {
     ObjectNode config = (ObjectNode) Cbor.json().readTree(Files.readAllBytes(file));
-    JsonNode wanted = Cbor.json().valueToTree(temporal);
-    if (wanted.equals(config.get("temporal"))) return;
-    config.set("temporal", wanted);
+    JsonNode wanted = Cbor.json().valueToTree(value);
+    if (wanted.equals(config.get(section))) return;
+    config.set(section, wanted);
     SmallFile.replace(file, Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 }
