@@ -33,6 +33,7 @@ public final class Age {
   private static final String USAGE =
       """
       generate GROUP BYTES POINTS VOLUME...   gives volumes a history in a stopped group
+      weeks GROUP BYTES POINTS VOLUME...      the same, after five weeks of daily points
       write GROUP BYTES FIRST LAST VOLUME     makes these rounds of writes, each with a snapshot
       compare FILE ROUND                      compares a restored point with the model
       """;
@@ -41,9 +42,11 @@ public final class Age {
 
   public static void main(String[] args) throws Exception {
     switch (args.length < 3 ? "" : args[0]) {
-      case "generate" -> {
+      case "generate", "weeks" -> {
+        int days = args[0].equals("weeks") ? 35 : 0;
         AgedVolume aged =
-            new AgedVolume(Integer.parseInt(args[3]), Long.parseLong(args[2]), Time.system().now());
+            new AgedVolume(
+                Integer.parseInt(args[3]), Long.parseLong(args[2]), Time.system().now(), days);
         for (String volume : List.of(args).subList(4, args.length))
           generate(Path.of(args[1]), volume, aged);
         System.out.println(aged.lastGid());

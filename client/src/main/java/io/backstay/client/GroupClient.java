@@ -45,7 +45,7 @@ public record GroupClient(Connection connection, HostProbe probe) {
 
   /** Restore points. */
   public PointClient points() {
-    return new PointClient(connection);
+    return new PointClient(connection.servers(), connection.time());
   }
 
   /** Restore points as NBD disks. */

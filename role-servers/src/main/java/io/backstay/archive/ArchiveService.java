@@ -265,6 +265,8 @@ public final class ArchiveService implements RoleService {
                   .map(this::facts)
                   .toList());
       case Command.ListPoints list -> answers.list(list);
+      case Command.SumUpPoints sum -> answers.sumUp(sum);
+      case Command.OutlinePoints outline -> answers.outline(outline);
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.PlanRetention plan -> role.retentions().plan(plan);
       case Command.PlanRemoval plan -> role.plan(plan);

@@ -6,10 +6,12 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.PointImages;
 import io.backstay.archive.points.RestorablePoints;
+import io.backstay.archive.points.Timelines;
 import io.backstay.archive.points.VolumeHistories;
 import io.backstay.archive.retention.Locks;
 import io.backstay.chain.Diff;
 import io.backstay.model.Hold;
+import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -28,9 +30,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,6 +80,29 @@ record PointAnswers(
     }
     List<Point> shown = new Locks(parts, points).shown(volume, found);
     return new Reply.Points(shown, more, Optional.of(restorables.points().size()));
+  }
+
+  Reply.SummedUp sumUp(Command.SumUpPoints sum) throws RefusedException, IOException {
+    ArchiveVolume volume = known(sum.volume());
+    points.look(sum.volume());
+    return new Reply.SummedUp(timelines().of(new Locks(parts, points).noted(volume), sum));
+  }
+
+  Reply.Outlines outline(Command.OutlinePoints outline) {
+    Map<String, String> outlines = new TreeMap<>();
+    for (ArchiveVolume volume : store.all()) {
+      if (volume.record().isEmpty() || Names.isSetAside(volume.volume())) continue;
+      try {
+        outlines.put(volume.volume(), timelines().outline(volume, outline));
+      } catch (IOException | UncheckedIOException e) {
+        unknown(volume, e);
+      }
+    }
+    return new Reply.Outlines(outlines);
+  }
+
+  private Timelines timelines() {
+    return new Timelines(parts.config().name(), points, parts.time().now());
   }
 
   private ArchiveVolume known(String volume) throws RefusedException {

@@ -34,6 +34,7 @@ final class CommandLabels implements AutoCloseable {
       case Command.PlanRemoval plan -> new CommandLabels(plan.volume(), "");
       case Command.ExamineTarget target -> new CommandLabels(target.volume(), "");
       case Command.ListPoints list -> new CommandLabels(list.volume(), "");
+      case Command.SumUpPoints sum -> new CommandLabels(sum.volume(), "");
       case Command.Kick kick -> new CommandLabels(kick.volume(), "");
       case Command.AgreeSession agree -> new CommandLabels(agree.volume(), "");
       case Command.UndeletePoint undelete -> new CommandLabels(undelete.volume(), "");
@@ -42,6 +43,7 @@ final class CommandLabels implements AutoCloseable {
       case Command.CloseExport export -> new CommandLabels(export.volume(), "");
       case Command.ListOperations _,
           Command.ListVolumes _,
+          Command.OutlinePoints _,
           Command.ListExports _,
           Command.Describe _,
           Command.PrepareLogin _,

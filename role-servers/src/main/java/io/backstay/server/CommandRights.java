@@ -92,6 +92,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       case Command.RecordPass _, Command.EndPass _ -> EnumSet.of(Role.OPERATOR, Role.GATEWAY);
       case Command.ListPasses _, Command.RevokePasses _, Command.PrepareLogin _ -> OPERATOR;
       case Command.ReportHost _ -> VIEWERS;
+      case Command.SumUpPoints _, Command.OutlinePoints _ -> with(OPERATOR, Role.GATEWAY);
       // commands for runs
       case Command.ForOperations _,
           Command.ExamineTarget _,

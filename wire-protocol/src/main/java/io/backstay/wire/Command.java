@@ -14,6 +14,7 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
+import io.backstay.model.Timeline;
 import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
 import java.time.Duration;
@@ -559,6 +560,41 @@ public sealed interface Command {
 
   /** Release the operation's hold. Idempotent. */
   record ReleaseHold(String operation, String volume) implements BetweenServers {}
+
+  /**
+   * Summarise the points of a volume in a span of time (rule W8). Answered by {@link
+   * Reply.SummedUp}.
+   *
+   * @param from empty for the oldest point
+   * @param to exclusive; empty for now
+   * @param steps the maximum number of steps
+   * @param maxGap backup counts as continuous if each write reaches a point within this time
+   */
+  record SumUpPoints(
+      String volume, Optional<Instant> from, Optional<Instant> to, int steps, Duration maxGap)
+      implements BetweenServers {
+    public SumUpPoints {
+      Objects.requireNonNull(maxGap, "maxGap");
+      if (steps < 1 || steps > Timeline.STEPS_MAX)
+        throw new IllegalArgumentException(
+            "a timeline has 1 to %d steps, not %d".formatted(Timeline.STEPS_MAX, steps));
+      if (from.isPresent() && to.isPresent() && !from.get().isBefore(to.get()))
+        throw new IllegalArgumentException("'from' must be before 'to'");
+    }
+  }
+
+  /**
+   * Outline the points of all volumes in a span of time (rule W8). Answered by {@link
+   * Reply.Outlines}, with one character for each step: 'x' if continuous backup was interrupted,
+   * otherwise '=' if consecutive cuts are kept, '|' for single points, and '.' for none.
+   */
+  record OutlinePoints(Instant from, Instant to) implements Command {
+    public static final int STEPS = 96;
+
+    public OutlinePoints {
+      if (!from.isBefore(to)) throw new IllegalArgumentException("'from' must be before 'to'");
+    }
+  }
 
   // ---- gateway
 

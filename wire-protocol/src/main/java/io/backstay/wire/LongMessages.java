@@ -24,6 +24,7 @@ public final class LongMessages {
       case Command.ReadCatalog _,
           Command.ReadCopy _,
           Command.ListPasses _,
+          Command.OutlinePoints _,
           Command.ListOperations _,
           Command.AskAboutPaths _ ->
           true;

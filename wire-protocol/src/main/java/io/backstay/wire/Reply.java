@@ -20,6 +20,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.model.StuckRun;
+import io.backstay.model.Timeline;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
@@ -417,6 +418,13 @@ public sealed interface Reply {
   record Exports(List<ExportFacts> exports) implements Reply {}
 
   record Written(long version) implements Reply {}
+
+  record SummedUp(Timeline timeline) implements Reply {}
+
+  /**
+   * @param volumes the outline of each volume whose points can currently be read
+   */
+  record Outlines(Map<String, String> volumes) implements Reply {}
 
   record Schedules(List<ScheduleRecord> schedules) implements Reply {}
 

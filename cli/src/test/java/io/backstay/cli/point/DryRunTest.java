@@ -7,7 +7,6 @@ import io.backstay.activity.QuickTime;
 import io.backstay.cli.command.ServedLog;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Schema;
-import io.backstay.client.connection.ServersOnly;
 import io.backstay.client.point.InPlaceEffect;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.point.RemovalPreview;
@@ -17,6 +16,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
 import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -167,6 +167,6 @@ class DryRunTest {
   }
 
   private static PointClient points(Servers servers) {
-    return new PointClient(new ServersOnly(servers));
+    return new PointClient(servers, Time.system());
   }
 }

@@ -106,6 +106,22 @@ public final class ArchivePoints {
     return newestFirst.reversed();
   }
 
+  /** The points just before a gid; at most {@link ListPoints#POINTS_MAX}. */
+  public List<Point> before(long gid, int most)
+      throws RefusedException, IOException, InterruptedException {
+    return gid <= 0 ? List.of() : page(new ListPoints(volume, 0, most).upTo(gid - 1)).points();
+  }
+
+  /** The points just after a gid; at most {@link ListPoints#POINTS_MAX}. */
+  public List<Point> after(long gid, int most)
+      throws RefusedException, IOException, InterruptedException {
+    if (gid > Long.MAX_VALUE - most) return List.of();
+    ListPoints later = new ListPoints(volume, Math.max(0, gid + 1), 0);
+    // Gids are usually consecutive, in which case a whole page is not needed.
+    List<Point> near = page(later.upTo(later.fromGid() + most - 1)).points();
+    return near.size() == most ? near : page(later).points().stream().limit(most).toList();
+  }
+
   /**
    * @param count total number of points
    */

@@ -1,6 +1,5 @@
 package io.backstay.client.point;
 
-import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.Partial;
 import io.backstay.client.connection.ServerAnswers;
 import io.backstay.client.connection.VolumeRecords;
@@ -8,10 +7,13 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.Timeline;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ArchiveChoice;
 import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.PointChoice;
+import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -19,6 +21,7 @@ import io.backstay.workflow.Place;
 import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -33,15 +36,48 @@ import java.util.Optional;
  */
 public final class PointClient {
   private final Servers servers;
+  private final Time time;
 
-  public PointClient(Connection connection) {
-    this.servers = connection.servers();
+  public PointClient(Servers servers, Time time) {
+    this.servers = servers;
+    this.time = time;
   }
 
   /** Opens a paged listing of a volume's points at one archive. */
   public ArchivePoints of(String volume, String archive)
       throws RefusedException, IOException, InterruptedException {
     return ArchivePoints.of(servers, VolumeRecords.find(servers, volume), archive);
+  }
+
+  /** Like {@link #of}, but if the primary archive is unreachable, another one is chosen. */
+  public ArchivePoints reachable(String volume, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    if (archive != null) return of(volume, archive);
+    // For any point but the newest, a restore prefers the primary archive.
+    WhichPoint any = new WhichPoint(0L, null, null, null);
+    return of(
+        volume,
+        ArchivePoints.source(servers, VolumeRecords.find(servers, volume), null, any).archive());
+  }
+
+  /**
+   * Summarises the points in a span of time, at the archive that {@link #reachable} chooses.
+   *
+   * @param from empty for the oldest point
+   * @param to exclusive; empty for now
+   * @param steps at most {@link Timeline#STEPS_MAX}
+   */
+  public Timeline timeline(
+      String volume, Optional<Instant> from, Optional<Instant> to, int steps, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    Duration maxGap = PointChoice.maxGap(VolumeRecords.find(servers, volume));
+    Command sum = new Command.SumUpPoints(volume, from, to, steps, maxGap);
+    return servers.ask(reachable(volume, archive).archive(), sum, Reply.SummedUp.class).timeline();
+  }
+
+  /** Outlines the last 48 hours of all volumes. Waits only a few seconds for the archives. */
+  public RecentHistory recentHistory() throws IOException, InterruptedException {
+    return RecentHistory.ask(servers, time);
   }
 
   /**
@@ -53,6 +89,21 @@ public final class PointClient {
   public FoundPoint find(String volume, WhichPoint which, String archive)
       throws RefusedException, IOException, InterruptedException {
     return FoundPoint.of(servers, VolumeRecords.find(servers, volume), which, archive);
+  }
+
+  /** Like {@link #find}, but also returns the previous and the next point. */
+  public PointInContext findInContext(String volume, WhichPoint which, String archive)
+      throws RefusedException, IOException, InterruptedException {
+    FoundPoint found = find(volume, which, archive);
+    ArchivePoints points = new ArchivePoints(servers, found.archive(), found.volume());
+    Optional<ChosenPoint.Gap> gap = found.chosen().gap();
+    return new PointInContext(
+        found.archive(),
+        found.chosen().point(),
+        gap.map(ChosenPoint.Gap::seconds).orElse(0.0),
+        gap.map(ChosenPoint.Gap::evidence),
+        points.before(found.gid(), 1).stream().findFirst(),
+        points.after(found.gid(), 1).stream().findFirst());
   }
 
   /** Like {@link #find}, but searches only the given archive. */

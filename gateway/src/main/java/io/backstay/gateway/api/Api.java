@@ -7,7 +7,9 @@ import java.util.stream.Stream;
 /** All routes of the HTTP API (rule W7). */
 public final class Api {
   public static final List<Route> ROUTES =
-      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL).flatMap(List::stream).toList();
+      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL)
+          .flatMap(List::stream)
+          .toList();
 
   private Api() {}
 }

@@ -1,6 +1,7 @@
 package io.backstay.gateway.survey;
 
 import io.backstay.client.GroupClient;
+import io.backstay.client.point.RecentHistory;
 import io.backstay.client.status.Overview;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.Refusal;
@@ -9,6 +10,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Servers;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
@@ -17,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +44,7 @@ public final class Surveys implements AutoCloseable {
   private final Supplier<Optional<CatalogView>> catalog;
   private final Time time;
   private final Gate wanted;
+  private final HistoryCache histories;
   private final Set<Watch> watches = ConcurrentHashMap.newKeySet();
   private volatile Optional<Result> latest = Optional.empty();
   private Optional<Thread> thread = Optional.empty();
@@ -56,6 +60,7 @@ public final class Surveys implements AutoCloseable {
     this.catalog = catalog;
     this.time = client.connection().time();
     this.wanted = time.gate();
+    this.histories = new HistoryCache(client);
     Gauge.builder("backstay.console.viewers", watches::size)
         .description("open consoles that receive updates")
         .register(metrics);
@@ -125,6 +130,28 @@ public final class Surveys implements AutoCloseable {
                         RefusalCode.UNREACHABLE,
                         "this gateway does not know the current state of the group")
                     .next("ask the servers directly: backstay status")));
+  }
+
+  /** The last 48 hours of all volumes, as of a minute ago at most. */
+  public RecentHistory history() throws IOException, InterruptedException {
+    return histories.get();
+  }
+
+  /** The group's servers, of which those that did not answer the latest survey fail at once. */
+  public Servers responsiveServers() {
+    wake();
+    Set<String> silent =
+        latest.stream()
+            .flatMap(result -> result.report().servers().stream())
+            .filter(server -> server.state() != StatusReport.State.UP)
+            .map(StatusReport.Server::name)
+            .collect(Collectors.toSet());
+    Optional<CatalogView> copy =
+        catalog
+            .get()
+            .filter(_ -> silent.contains(client.connection().catalogName()))
+            .map(CatalogView::asCopy);
+    return new ResponsiveServers(client.connection().servers(), copy, silent);
   }
 
   public Duration age(Result result) {

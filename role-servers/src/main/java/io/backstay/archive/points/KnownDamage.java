@@ -171,7 +171,7 @@ public record KnownDamage(String archive, PointImages points, VolumeHistories hi
   }
 
   /** Entries since the last clear, newest first. Earlier entries belong to a different volume. */
-  private static List<LedgerEntry> ofThisVolume(ArchiveVolume volume) {
+  static List<LedgerEntry> ofThisVolume(ArchiveVolume volume) {
     return volume.ledger().entries().stream()
         .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
         .toList();

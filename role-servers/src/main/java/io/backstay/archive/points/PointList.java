@@ -86,6 +86,13 @@ final class PointList {
     return starts[times.blocksCertainlyUpTo(time)];
   }
 
+  /** An index before which all points are earlier than this time. */
+  int startOfPossiblyFrom(Instant time) {
+    int range = 0;
+    while (range < ranges.size() && ranges.get(range).last().time().isBefore(time)) range++;
+    return starts[range];
+  }
+
   /** The index just past the last point that may be at or before this time. */
   int endOfPossiblyUpTo(Instant time) {
     return starts[times.blocksPossiblyUpTo(time)];

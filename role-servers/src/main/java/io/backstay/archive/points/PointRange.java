@@ -1,5 +1,6 @@
 package io.backstay.archive.points;
 
+import io.backstay.model.Cut;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -18,12 +19,24 @@ record PointRange(ImageChain chain, int from, int to) {
     return chain.gid(from + index);
   }
 
+  Cut cut(int index) {
+    return chain.cut(from + index);
+  }
+
+  Cut first() {
+    return cut(0);
+  }
+
+  Cut last() {
+    return cut(size() - 1);
+  }
+
   int countUpTo(long gid) {
     if (from == 0) return gid(0) <= gid ? 1 : 0;
     return Math.clamp(chain.diffs().endingUpTo(gid) + 1L - from, 0, size());
   }
 
-  private PointRange first(int count) {
+  private PointRange limit(int count) {
     return new PointRange(chain, from, from + count);
   }
 
@@ -41,7 +54,7 @@ record PointRange(ImageChain chain, int from, int to) {
       for (Deque<PointRange> rest : rests) if (rest.peek().gid(0) < next.gid(0)) next = rest.peek();
       int count = next.size();
       for (Deque<PointRange> rest : rests) count = Math.min(count, next.countAheadOf(rest.peek()));
-      union.add(next.first(count));
+      union.add(next.limit(count));
       for (Deque<PointRange> rest : rests) {
         if (rest.peek().gid(0) != next.gid(0)) continue;
         PointRange left = rest.pop().without(count);

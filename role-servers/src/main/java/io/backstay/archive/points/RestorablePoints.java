@@ -124,6 +124,19 @@ public final class RestorablePoints {
     return found;
   }
 
+  /** The points in a span of time, at least one on either side if possible, and maybe more. */
+  List<Point> covering(Instant from, Instant to) {
+    List<Point> points = points();
+    int begin = visible(all.startOfPossiblyFrom(from));
+    int end = Math.min(visible(all.endOfPossiblyUpTo(to)) + 1, points.size());
+    return points.subList(Math.clamp(begin - 1L, 0, end), end);
+  }
+
+  /** The ranges of {@link #withDeleted}. */
+  List<PointRange> ranges() {
+    return all.ranges();
+  }
+
   public Optional<Point> newest() {
     return newest;
   }

@@ -44,8 +44,10 @@ import java.util.stream.LongStream;
  * @param points the number of restore points, at least 100
  * @param sizeBytes a multiple of 1 MiB
  * @param newest the time of the last point
+ * @param days if positive, the history starts with this many daily points, as retention leaves
+ *     them, and the hash backup follows an outage of two hours
  */
-public record AgedVolume(int points, long sizeBytes, Instant newest) {
+public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   public static final Duration CUT_INTERVAL = Duration.ofSeconds(5);
   public static final int BLOCK_BYTES = 4096;
   public static final int LABEL_EVERY = 5000;
@@ -63,15 +65,25 @@ public record AgedVolume(int points, long sizeBytes, Instant newest) {
   /** The second image was read during this many cuts. */
   private static final int DIRTY_CUTS = 3;
 
+  private static final Duration OUTAGE = Duration.ofHours(2);
+
+  public AgedVolume(int points, long sizeBytes, Instant newest) {
+    this(points, sizeBytes, newest, 0);
+  }
+
   // ---- the model
 
+  private int mergedDiffs() {
+    return days > 0 ? days : MERGED_DIFFS;
+  }
+
   public long lastGid() {
-    return points - 1L + MERGED_DIFFS * (MERGED_CUTS - 1) + GAP_CUTS;
+    return points - 1L + mergedDiffs() * (MERGED_CUTS - 1) + GAP_CUTS;
   }
 
   /** The last gid of the first log. */
   public long hashBackupGid() {
-    return (long) MERGED_DIFFS * MERGED_CUTS + points / 20;
+    return (long) mergedDiffs() * MERGED_CUTS + points / 20;
   }
 
   /** The gid at which the second full backup started. */
@@ -80,12 +92,16 @@ public record AgedVolume(int points, long sizeBytes, Instant newest) {
   }
 
   public boolean isPoint(long gid) {
-    if (gid < MERGED_DIFFS * MERGED_CUTS) return gid >= 0 && gid % MERGED_CUTS == 0;
+    if (gid < mergedDiffs() * MERGED_CUTS) return gid >= 0 && gid % MERGED_CUTS == 0;
     return gid <= hashBackupGid() || gid > hashBackupGid() + GAP_CUTS && gid <= lastGid();
   }
 
   public Instant time(long gid) {
-    return newest.minus(CUT_INTERVAL.multipliedBy(lastGid() - gid));
+    long lastMerged = (long) days * MERGED_CUTS;
+    if (gid < lastMerged)
+      return time(lastMerged).minus(Duration.ofDays(lastMerged - gid).dividedBy(MERGED_CUTS));
+    Duration outage = days > 0 && gid <= hashBackupGid() ? OUTAGE : Duration.ZERO;
+    return newest.minus(CUT_INTERVAL.multipliedBy(lastGid() - gid)).minus(outage);
   }
 
   public Optional<String> label(long gid) {

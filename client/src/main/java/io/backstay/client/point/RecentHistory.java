@@ -1,0 +1,84 @@
+package io.backstay.client.point;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Time;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An outline of the restore points of all volumes in the last 48 hours (rule W8).
+ *
+ * @param volumes for each volume, one character per half hour: '.' for no point, '|' for single
+ *     points, '=' for continuous backup, 'x' for an interruption. A volume is omitted if none of
+ *     its archives answered
+ */
+public record RecentHistory(Instant from, Instant to, Map<String, String> volumes) {
+  private static final Logger LOG = LoggerFactory.getLogger(RecentHistory.class);
+  private static final Duration SPAN = Duration.ofHours(48);
+  private static final Duration WAIT = Duration.ofSeconds(3);
+
+  /** Asks all archives at once. For each volume, the primary archive's answer is preferred. */
+  static RecentHistory ask(Servers servers, Time time) throws IOException, InterruptedException {
+    CatalogView catalog = servers.catalog();
+    Instant now = time.now();
+    var command = new Command.OutlinePoints(now.minus(SPAN), now);
+    Map<String, Map<String, String>> answers = new ConcurrentHashMap<>();
+    List<ServerRecord> archives = catalog.servers(Role.ARCHIVE);
+    AtomicInteger open = new AtomicInteger(archives.size());
+    Gate answered = time.gate();
+    for (ServerRecord archive : archives)
+      time.fork(
+          "history",
+          () -> {
+            answers.put(archive.name(), outlines(servers, archive.name(), command));
+            if (open.decrementAndGet() == 0) answered.open();
+          });
+    if (!archives.isEmpty()) answered.await(WAIT);
+
+    Map<String, String> volumes = new TreeMap<>();
+    for (ProtectionRecord record : catalog.volumes().values())
+      Stream.concat(Stream.of(record.primary()), record.copies().stream())
+          .map(archive -> answers.getOrDefault(archive, Map.of()).get(record.volume()))
+          .filter(Objects::nonNull)
+          .findFirst()
+          .ifPresent(outline -> volumes.put(record.volume(), outline));
+    return new RecentHistory(command.from(), command.to(), volumes);
+  }
+
+  private static Map<String, String> outlines(Servers servers, String archive, Command command) {
+    try {
+      return servers.ask(archive, command, Reply.Outlines.class).volumes();
+    } catch (IOException | RefusedException e) {
+      LOG.debug("{} did not outline its points: {}", archive, e.toString());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return Map.of();
+  }
+
+  /** A copy with only the volumes whose names match. */
+  public RecentHistory only(Predicate<String> names) {
+    Map<String, String> matching = new TreeMap<>(volumes);
+    matching.keySet().removeIf(names.negate());
+    return new RecentHistory(from, to, matching);
+  }
+}
