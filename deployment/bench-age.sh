@@ -35,6 +35,9 @@ questions() {
   contender "status" "$launcher status $at" :
   contender "point list --last 20" "$launcher point list $volume --last 20 $at" :
   contender "restore --at TIME --dry-run" "$launcher restore $volume --at $when --to $work/copy --dry-run $at" :
+  open_api
+  contender "console: timeline of 30 days" \
+    "$api/volumes/$volume/timeline -G -d steps=500 -d from=$(date -u -d '-30 days' +%FT%TZ) -d to=$(date -u +%FT%TZ)" :
   (settle() { :; } && race "$1")
 }
 

@@ -6,11 +6,12 @@ bench_help() {
 Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500] [--points 120960] [--dir DIRECTORY]
 
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
-  restore      beside nbdkit and nbdcopy, dd, qemu-img
+  restore      beside a download through the gateway, nbdkit and nbdcopy, dd, qemu-img
   nbd          a logged volume beside nbdkit and qemu-nbd, with fio
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
+  console      the first screen with --volumes in Chromium, also while an archive hangs; memory with 50 viewers
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   age          --volumes (1) with a generated history of --points (a week), with 96 MiB of heap
   age-real     the same number of points through real servers, with replication and retention; takes an hour
@@ -87,6 +88,12 @@ client() {
     sed -n '/^{/,$p' | jq '.jobs[0]'
 }
 
+# Sets `api` to a curl command with a token and the beginning of the API's URL; append a path.
+open_api() {
+  echo "Authorization: Bearer $(bs console token --may see,files 2>/dev/null | jq -r .token)" >"$work/group/bench-token"
+  api="curl -sSf -H @$work/group/bench-token $(bs console 2>/dev/null | jq -r '.url | split("/#")[0]')/api/v1"
+}
+
 # --- what is measured ----------------------------------------------------------------------------------------------
 
 # Half of the volume is random, a quarter can be compressed, the rest is zero; every byte is written.
@@ -129,6 +136,8 @@ restore() {
   bs volume add vol0 --kind plain --device "$image" >/dev/null
   bs backup full vol0 >/dev/null
   contender "backstay restore" "$launcher restore vol0 --to $work/copy --dir $work/group" "$copied"
+  open_api
+  contender "download through the gateway" "$api/volumes/vol0/download -d '' -o $work/copy; sync $work/copy" "$copied"
   copies "$(find "$work/group/servers" -path '*/volumes/vol0/image-*.raw' | sort | tail -n 1)"
   race "restore of $size bytes"
   peaks
@@ -369,6 +378,11 @@ run_bench() {
   trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
   case $what in
     full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
+    console)
+      # shellcheck source=deployment/bench-console.sh
+      source "$root/deployment/bench-console.sh"
+      console
+      ;;
     age | age-real)
       # shellcheck source=deployment/bench-age.sh
       source "$root/deployment/bench-age.sh"
