@@ -171,7 +171,10 @@ public final class CatalogService implements RoleService {
             : reply;
       }
       case Command.ListVolumes _ -> new Reply.Volumes(List.of());
-      case Command.ListOperations _ -> new Reply.Operations(List.of());
+      case Command.ListOperations _ -> {
+        CommandRights.requireRole(peer, command);
+        yield new Reply.Operations(List.of());
+      }
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,

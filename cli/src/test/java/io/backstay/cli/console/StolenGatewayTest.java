@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Rules W1 and W15: an attacker has the gateway's key, and tries everything at every server. */
 @Extra
 class StolenGatewayTest {
-  /** The queries that reveal only names, sizes and states. Keep this list short. */
+  /** Queries that reveal only names, sizes and states, and the report about its own host. */
   private static final Set<String> ANSWERED =
       Set.of(
           "Describe",
@@ -49,7 +49,8 @@ class StolenGatewayTest {
           "ReadCatalog",
           "ListSchedules",
           "FindOwnPlace",
-          "AskAboutPaths");
+          "AskAboutPaths",
+          "ReportHost");
 
   @Test
   void aGatewayWithoutAPassCanOnlyLookAndRemovingItShutsItOut(@TempDir Path directory)
