@@ -8,7 +8,10 @@ import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
 import com.fasterxml.jackson.core.util.Separators;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.client.run.Completed;
+import io.backstay.gateway.api.Api;
+import io.backstay.gateway.http.Route;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -16,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -23,12 +27,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * {@code docs/schemas} is generated from the records that {@code schemas.txt} names. To update it,
- * run this test with {@code -Dbackstay.write=true}.
+ * {@code docs/schemas} and the gateway's {@code openapi.json} are generated from the records that
+ * {@code schemas.txt} names. To update them, run this test with {@code -Dbackstay.write=true}.
  */
 @Slow
 class SchemasTest {
   private static final Path TABLE = Schema.root().resolve("cli/src/test/resources/schemas.txt");
+  private static final Path OPEN_API =
+      Schema.root().resolve("gateway/src/main/resources/console/openapi.json");
 
   /** Schemas that other schemas refer to instead of repeating them. */
   private static final List<String> PARTS =
@@ -88,11 +94,27 @@ class SchemasTest {
             rows.stream()
                 .filter(row -> PARTS.contains(row.name()))
                 .collect(Collectors.toMap(row -> row.type().getRawClass(), Row::file)));
-    for (Row row : rows) {
-      Path file = Schema.directory().resolve(row.file());
-      String made = text(schemas.of(row.type(), row.title()));
-      if (Boolean.getBoolean("backstay.write")) Files.writeString(file, made);
-      assertThat(file).as("run SchemasTest with -Dbackstay.write=true").hasContent(made);
+    Map<String, ObjectNode> made = new TreeMap<>();
+    for (Row row : rows) made.put(row.name(), schemas.of(row.type(), row.title()));
+
+    for (Row row : rows)
+      assertCurrent(Schema.directory().resolve(row.file()), made.get(row.name()));
+    assertCurrent(OPEN_API, OpenApi.of(Api.ROUTES, made));
+  }
+
+  private static void assertCurrent(Path file, JsonNode made) throws IOException {
+    if (Boolean.getBoolean("backstay.write")) Files.writeString(file, text(made));
+    assertThat(file).as("run SchemasTest with -Dbackstay.write=true").hasContent(text(made));
+  }
+
+  /** Rule W7. {@code GatewayAnswers} checks that the real answers fit these schemas. */
+  @Test
+  void aRouteThatMirrorsACommandHasItsSchema() {
+    Pattern sameAs = Pattern.compile("The same as 'backstay ([a-z ]+)'.*");
+    for (Route route : Api.ROUTES) {
+      Matcher command = sameAs.matcher(route.summary());
+      if (command.matches())
+        assertThat(route.result()).as(route.path()).isEqualTo(command.group(1).replace(' ', '-'));
     }
   }
 
