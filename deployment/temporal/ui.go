@@ -17,7 +17,7 @@ import (
 )
 
 // The web UI acts as an operator. A browser has no certificate, so the UI answers only below a path that nobody else knows, and only to
-// pages of its own.
+// pages of its own. The exception is the page in link.go, which contains no secret.
 func newUI(settings *Settings) (*http.Server, error) {
 	place, err := url.Parse(settings.UI)
 	if err != nil || len(place.Path) < 17 {
@@ -31,7 +31,7 @@ func newUI(settings *Settings) (*http.Server, error) {
 		return nil, err
 	}
 	pages := echo.New()
-	pages.Use(middleware.Recover(), middleware.Gzip(), middleware.Secure())
+	pages.Use(middleware.Recover(), middleware.Gzip(), middleware.Secure(), remember)
 	pages.Pre(route.PublicPath(place.Path))
 	if err := route.SetAPIRoutes(pages, provider, nil); err != nil {
 		return nil, err
@@ -60,6 +60,10 @@ func newUI(settings *Settings) (*http.Server, error) {
 func guard(place *url.URL, pages http.Handler) http.Handler {
 	prefix := []byte(place.Path + "/")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == linkPath {
+			serveLink(w)
+			return
+		}
 		path := []byte(r.URL.Path + "/")
 		origin, err := url.Parse(r.Header.Get("Origin"))
 		foreign := err != nil || (origin.String() != "" && origin.Host != r.Host)
