@@ -268,6 +268,7 @@ public final class ArchiveService implements RoleService {
       case Command.SumUpPoints sum -> answers.sumUp(sum);
       case Command.OutlinePoints outline -> answers.outline(outline);
       case Command.ExamineTarget target -> targets.examine(target);
+      case Command.FindRestoreRoot(long sizeBytes) -> targets.findRoot(sizeBytes);
       case Command.PlanRetention plan -> role.retentions().plan(plan);
       case Command.PlanRemoval plan -> role.plan(plan);
       case Command.TakeHold hold -> {

@@ -35,6 +35,7 @@ final class CommandLabels implements AutoCloseable {
       case Command.ExamineTarget target -> new CommandLabels(target.volume(), "");
       case Command.ListPoints list -> new CommandLabels(list.volume(), "");
       case Command.SumUpPoints sum -> new CommandLabels(sum.volume(), "");
+      case Command.StartRun start -> new CommandLabels(start.volume(), "");
       case Command.Kick kick -> new CommandLabels(kick.volume(), "");
       case Command.AgreeSession agree -> new CommandLabels(agree.volume(), "");
       case Command.UndeletePoint undelete -> new CommandLabels(undelete.volume(), "");
@@ -49,6 +50,10 @@ final class CommandLabels implements AutoCloseable {
           Command.PrepareLogin _,
           Command.ReportHost _,
           Command.DescribeWorker _,
+          Command.ListRuns _,
+          Command.ShowRun _,
+          Command.ShowSchedules _,
+          Command.FindRestoreRoot _,
           Command.Rejoin _,
           Command.RenewCertificate _,
           Command.KeepKit _,

@@ -91,11 +91,13 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
       // the console; a gateway must present a pass that an operator signed
       case Command.RecordPass _, Command.EndPass _ -> EnumSet.of(Role.OPERATOR, Role.GATEWAY);
       case Command.ListPasses _, Command.RevokePasses _, Command.PrepareLogin _ -> OPERATOR;
+      case Command.ForConsole _ -> EnumSet.of(Role.GATEWAY);
       case Command.ReportHost _ -> VIEWERS;
       case Command.SumUpPoints _, Command.OutlinePoints _ -> with(OPERATOR, Role.GATEWAY);
       // commands for runs
       case Command.ForOperations _,
           Command.ExamineTarget _,
+          Command.FindRestoreRoot _,
           Command.TakeSnapshot _,
           HashRanges _,
           Command.Kick _,

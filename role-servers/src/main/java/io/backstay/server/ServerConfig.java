@@ -74,15 +74,19 @@ public record ServerConfig(
    *
    * @param plain whether to connect to an external Temporal server without TLS
    * @param cluster empty if the server belongs to the group
+   * @param webOrigin address of the web UI, without its secret path; empty if this host does not
+   *     serve it
    */
   public record Temporal(
       String address,
       String namespace,
       Boolean plain,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Cluster> cluster) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Cluster> cluster,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> webOrigin) {
     public Temporal {
       plain = plain != null && plain;
       cluster = cluster == null ? Optional.empty() : cluster;
+      webOrigin = webOrigin == null ? Optional.empty() : webOrigin;
     }
   }
 

@@ -25,6 +25,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -44,6 +45,11 @@ import java.util.concurrent.ConcurrentHashMap;
  * started again, it resumes where it stopped. A different restore to that path starts over.
  */
 public final class Targets {
+  /**
+   * Percentage of a disk that restores from the console leave free, because backups may need it.
+   */
+  private static final int FREE_PERCENT = 10;
+
   private final RoleParts parts;
   private final Devices devices;
   private final List<String> roots;
@@ -149,6 +155,36 @@ public final class Targets {
     } catch (IOException e) {
       throw PathRefusal.unlessPassing(e, order.words());
     }
+  }
+
+  /** See {@link Command.FindRestoreRoot}. */
+  public Reply.RestoreRoot findRoot(long sizeBytes) throws RefusedException, IOException {
+    // The files of running restores are sparse, and will still grow.
+    long promised =
+        records.all().stream()
+            .filter(record -> record.operation().equals(open.get(record.path())))
+            .filter(record -> PermittedPaths.isBelow(roots, record.path()))
+            .mapToLong(record -> record.sizeBytes() - record.durable())
+            .sum();
+    List<String> found = new ArrayList<>();
+    for (String root : roots) {
+      String file = Path.of(root, "image").toString();
+      try {
+        long room =
+            devices.freeBytes(file) - devices.fileSystemBytes(file) / 100 * FREE_PERCENT - promised;
+        if (room >= sizeBytes) return new Reply.RestoreRoot(root);
+        found.add("%s has room for %d bytes".formatted(root, Math.max(0, room)));
+      } catch (NoSuchFileException e) {
+        found.add(root + " does not exist");
+      }
+    }
+    throw new RefusedException(
+        Refusal.of(RefusalCode.TOO_SMALL, "no restore directory has room for the image")
+            .attempted(
+                "find room for %d bytes on %s, leaving %d%% of the disk free"
+                    .formatted(sizeBytes, parts.config().node(), FREE_PERCENT))
+            .found(roots.isEmpty() ? "'restoreRoots' is empty" : String.join("; ", found))
+            .next("delete earlier restores, or choose another path with 'backstay restore'"));
   }
 
   private TargetRecord admit(TargetOrder order, MetadataFile<TargetRecord> file)

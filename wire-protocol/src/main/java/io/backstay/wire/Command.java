@@ -11,12 +11,14 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.model.RunAction;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.model.Timeline;
 import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -352,6 +354,12 @@ public sealed interface Command {
   // ---- archive
 
   /**
+   * Find a directory in which a restore may create a file without a grant, and which has room for
+   * it (rule W11). Answered by {@link Reply.RestoreRoot}, or refused as {@code too-small}.
+   */
+  record FindRestoreRoot(long sizeBytes) implements Command {}
+
+  /**
    * Ask which points a policy would keep, and why (rule T4). Changes nothing. Answered by {@link
    * Reply.Fates}.
    *
@@ -593,6 +601,71 @@ public sealed interface Command {
 
     public OutlinePoints {
       if (!from.isBefore(to)) throw new IllegalArgumentException("'from' must be before 'to'");
+    }
+  }
+
+  // ---- worker
+
+  /**
+   * What a worker does for a gateway, which has no access to Temporal (rules W10, W11). Answered by
+   * {@link Reply.Document}.
+   */
+  sealed interface ForConsole extends Command {}
+
+  /**
+   * List runs, newest first.
+   *
+   * @param volume empty for all volumes
+   * @param open whether to list only the runs in progress
+   */
+  record ListRuns(Optional<String> volume, boolean open, int limit) implements ForConsole {
+    public static final int LIMIT_MAX = 1000;
+
+    public ListRuns {
+      volume.ifPresent(name -> Names.require("volume", name));
+      if (limit < 1 || limit > LIMIT_MAX)
+        throw new IllegalArgumentException("the limit must be between 1 and " + LIMIT_MAX);
+    }
+  }
+
+  /**
+   * Describe one run.
+   *
+   * @param runId a UUID; empty for the latest run with this workflow id
+   */
+  record ShowRun(String workflowId, Optional<String> runId) implements ForConsole {
+    /** Temporal's limit. */
+    private static final int ID_BYTES_MAX = 1000;
+
+    public ShowRun {
+      if (workflowId.isEmpty() || workflowId.getBytes(StandardCharsets.UTF_8).length > ID_BYTES_MAX)
+        throw new IllegalArgumentException(
+            "a workflow id must have 1 to %d bytes".formatted(ID_BYTES_MAX));
+      if (runId.isPresent()
+          && !runId.get().matches("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}"))
+        throw new IllegalArgumentException("a run id must be a UUID");
+    }
+  }
+
+  /** List the schedules, with their next and last runs. */
+  record ShowSchedules() implements ForConsole {}
+
+  /**
+   * Start a run for the holder of a pass. The worker verifies the pass.
+   *
+   * @param gid the point to verify or restore; empty for the newest
+   */
+  record StartRun(Signed pass, String volume, RunAction action, Optional<Long> gid)
+      implements ForConsole {
+    public StartRun {
+      Objects.requireNonNull(pass, "pass");
+      // The names of quarantined copies would get around the limit on runs per volume.
+      Names.requireNew("volume", volume);
+      if (action == null)
+        throw new IllegalArgumentException(
+            "the action must be backup, snapshot, verify, rehearsal or restore");
+      if (gid.isPresent() && action != RunAction.VERIFY && action != RunAction.RESTORE)
+        throw new IllegalArgumentException("only verify and restore accept a gid");
     }
   }
 

@@ -25,6 +25,7 @@ public final class LongMessages {
           Command.ReadCopy _,
           Command.ListPasses _,
           Command.OutlinePoints _,
+          Command.ForConsole _,
           Command.ListOperations _,
           Command.AskAboutPaths _ ->
           true;

@@ -394,6 +394,14 @@ public sealed interface Reply {
     }
   }
 
+  /** An absolute path on the server's host. */
+  record RestoreRoot(String directory) implements Reply {}
+
+  /**
+   * @param json a record of the module {@code client}
+   */
+  record Document(Bytes json) implements Reply {}
+
   /** Absolute paths, which need not exist. */
   record OwnPlace(String data, String log) implements Reply {}
 

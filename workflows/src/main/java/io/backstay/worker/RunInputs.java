@@ -30,7 +30,8 @@ final class RunInputs {
     if (run.began().getInput().getPayloadsCount() == 0) return MissingNode.getInstance();
     try {
       JsonNode input = Cbor.json().readTree(json(run));
-      if (input instanceof ObjectNode object) object.remove("grant");
+      // A run for several volumes has its grant in the field "with".
+      for (JsonNode parent : input.findParents("grant")) ((ObjectNode) parent).remove("grant");
       return input;
     } catch (IOException e) {
       return MissingNode.getInstance();
@@ -42,12 +43,12 @@ final class RunInputs {
   }
 
   /** The static details of a run for the web UI, in Markdown. */
-  static String howToFollow(RunInput<?> input) {
+  static String howToFollow(RunInput<?> input, String workflowId, String starter) {
     return """
-    **%s**, started by the command line.
+    **%s**, started by %3$s.
 
     Follow it: `backstay run show %s` or `backstay temporal workflow query --type status --workflow-id '%2$s'`
     """
-        .formatted(input.summary(), input.workflowId());
+        .formatted(input.summary(), workflowId, starter);
   }
 }

@@ -29,10 +29,12 @@ import io.temporal.client.WorkflowTargetOptions;
 import io.temporal.serviceclient.RpcRetryOptions;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
@@ -214,7 +216,8 @@ public final class Runs implements AutoCloseable {
     requireOwnNamespace();
     requireStaying(input);
     for (int turn = 0; turn < START_TURNS_MAX; turn++) {
-      Optional<Started> begun = begin(input);
+      Optional<Started> begun =
+          begin(input, options(input, input.workflowId(), "the command line"));
       if (begun.isPresent()) return begun.get();
       Optional<LatestRun> running = latest(input.workflowId(), "").filter(LatestRun::open);
       if (running.isPresent()) {
@@ -231,19 +234,44 @@ public final class Runs implements AutoCloseable {
             .next("to see these runs: backstay run list"));
   }
 
+  /**
+   * Starts a run with this id, unless another one has started since the caller looked. If several
+   * callers name the same predecessor, only one run starts.
+   *
+   * @param previous the latest run with this id; empty if there is none
+   * @param starter who asked for the run, for the web UI
+   * @return empty if another run was first
+   */
+  public Optional<RunKey> startAfter(
+      Optional<RunKey> previous, String workflowId, RunInput<?> input, String starter)
+      throws RefusedException, UnreachableException {
+    requireOwnNamespace();
+    requireStaying(input);
+    // Temporal answers a repeated request id with the existing run, even if that run has finished.
+    String request = workflowId + " after " + previous.map(RunKey::runId).orElse("none");
+    String requestId = UUID.nameUUIDFromBytes(request.getBytes(StandardCharsets.UTF_8)).toString();
+    Optional<RunKey> run =
+        begin(input, options(input, workflowId, starter).setRequestId(requestId)).map(Started::run);
+    if (run.isEmpty()) return run;
+    Optional<String> hash =
+        latest(workflowId, run.get().runId()).flatMap(RunInputs::of).map(RunInput::inputHash);
+    return run.filter(_ -> hash.equals(Optional.of(input.inputHash())));
+  }
+
+  private static WorkflowOptions.Builder options(
+      RunInput<?> input, String workflowId, String starter) {
+    return WorkflowOptions.newBuilder()
+        .setTaskQueue(TASK_QUEUE)
+        .setWorkflowId(workflowId)
+        .setWorkflowIdConflictPolicy(WorkflowIdConflictPolicy.WORKFLOW_ID_CONFLICT_POLICY_FAIL)
+        .setStaticSummary(Summary.of(input.summary()))
+        .setStaticDetails(RunInputs.howToFollow(input, workflowId, starter));
+  }
+
   /** Empty if a run with this id is already running. */
-  private Optional<Started> begin(RunInput<?> input) throws UnreachableException {
-    WorkflowStub stub =
-        client.newUntypedWorkflowStub(
-            input.workflowType(),
-            WorkflowOptions.newBuilder()
-                .setTaskQueue(TASK_QUEUE)
-                .setWorkflowId(input.workflowId())
-                .setWorkflowIdConflictPolicy(
-                    WorkflowIdConflictPolicy.WORKFLOW_ID_CONFLICT_POLICY_FAIL)
-                .setStaticSummary(Summary.of(input.summary()))
-                .setStaticDetails(RunInputs.howToFollow(input))
-                .build());
+  private Optional<Started> begin(RunInput<?> input, WorkflowOptions.Builder options)
+      throws UnreachableException {
+    WorkflowStub stub = client.newUntypedWorkflowStub(input.workflowType(), options.build());
     try {
       RunKey run = key(stub.start(input));
       return Optional.of(new Started(run, Started.How.STARTED, input.inputHash()));
@@ -471,6 +499,13 @@ public final class Runs implements AutoCloseable {
   public List<RunRow> under(String workflowId, int most) throws UnreachableException {
     return called(
         "listing runs", () -> new RunRows(temporal, namespace, time).under(workflowId, most));
+  }
+
+  /** The latest run with a workflow id. Unlike the lists, this is never out of date. */
+  public Optional<RunRow> last(String workflowId) throws UnreachableException {
+    Optional<LatestRun> run = latest(workflowId, "");
+    return called(
+        "asking for " + workflowId, () -> run.map(new RunRows(temporal, namespace, time)::row));
   }
 
   /** Which runs to list. */

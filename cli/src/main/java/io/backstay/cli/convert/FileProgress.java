@@ -1,11 +1,11 @@
 package io.backstay.cli.convert;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.Meter;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Progress;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.TerminalLine;
+import io.backstay.client.run.Meter;
 import io.backstay.client.run.RunProgress;
 import java.io.PrintStream;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package io.backstay.cli.demo;
 
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.Meter;
 import io.backstay.cli.terminal.Progress;
 import io.backstay.cli.terminal.Quantity;
+import io.backstay.client.run.Meter;
 import io.backstay.client.run.RunProgress;
 import io.backstay.seam.Time;
 import java.io.PrintStream;

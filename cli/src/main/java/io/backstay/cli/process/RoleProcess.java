@@ -30,6 +30,7 @@ import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
+import io.backstay.server.GivenCommands;
 import io.backstay.server.PathUses;
 import io.backstay.server.RoleParts;
 import io.backstay.server.RoleService;
@@ -84,7 +85,7 @@ public final class RoleProcess {
       try (ServerProcess process =
           ServerProcess.open(config, Version.software(), directory, this::network, time)) {
         process.stopOnSignal();
-        Layout.ofServer(config.directory()).ifPresent(group -> process.show(new CommandLog(group)));
+        process.show(commandLog());
         Layout.ofServer(config.directory())
             .ifPresent(group -> process.showCrashes(() -> new CrashLog(group).all(time.now())));
         time.fork("heap", new HeapTrimmer(time)::run);
@@ -117,6 +118,15 @@ public final class RoleProcess {
     }
   }
 
+  private GivenCommands commandLog() {
+    return Layout.ofServer(config.directory())
+        .<GivenCommands>map(group ->
+            config.role() == Role.WORKER
+                ? CommandLog.ofServer(group, config.name())
+                : new CommandLog(group))
+        .orElse(GivenCommands.NONE);
+  }
+
   private Network network(Network real) {
     return failures.map(injected -> injected.over(real)).orElse(real);
   }
@@ -146,7 +156,7 @@ public final class RoleProcess {
       case ARCHIVE ->
           new ArchiveService(
               parts(process, directory), LinuxSharedMemories.ofThisMachine(), door(process));
-      case WORKER -> new WorkerService(config, process.servers(), process.metrics(), time);
+      case WORKER -> new WorkerService(config, process, commandLog(), time);
       case GATEWAY -> new GatewayService(config, process, time);
       case OPERATOR, CLIENT ->
           throw new IllegalArgumentException(

@@ -1,36 +1,56 @@
 package io.backstay.cli.process;
 
+import io.backstay.authority.Signer;
+import io.backstay.client.connection.Connection;
+import io.backstay.client.console.ConsoleRuns;
+import io.backstay.client.console.RunStarter;
+import io.backstay.client.console.TemporalLinks;
+import io.backstay.model.GivenCommand;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
+import io.backstay.server.CommandRights;
+import io.backstay.server.GivenCommands;
 import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
+import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
 import io.backstay.worker.BackstayWorker;
 import io.backstay.worker.PayloadKey;
+import io.backstay.worker.Runs;
 import io.backstay.worker.TemporalAccess;
 import io.backstay.worker.WorkerSettings;
-import io.micrometer.core.instrument.MeterRegistry;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** The worker as a server of the group. It answers only status queries. */
+/**
+ * The worker as a server of the group. It answers status queries, and reads and starts runs for the
+ * gateways (rules W10, W11).
+ */
 final class WorkerService implements RoleService {
+  private static final Logger LOG = LoggerFactory.getLogger(WorkerService.class);
+
   private final ServerConfig config;
-  private final Servers servers;
-  private final MeterRegistry metrics;
+  private final ServerProcess process;
+  private final GivenCommands commands;
   private final Time time;
   private Optional<BackstayWorker> worker = Optional.empty();
+  private Optional<Runs> runs = Optional.empty();
+  private Optional<ConsoleRuns> console = Optional.empty();
 
-  WorkerService(ServerConfig config, Servers servers, MeterRegistry metrics, Time time) {
+  WorkerService(ServerConfig config, ServerProcess process, GivenCommands commands, Time time) {
     this.config = config;
-    this.servers = servers;
-    this.metrics = metrics;
+    this.process = process;
+    this.commands = commands;
     this.time = time;
   }
 
@@ -45,7 +65,29 @@ final class WorkerService implements RoleService {
                         .formatted(config.name())));
     WorkerSettings settings =
         WorkerSettings.of(access(temporal), temporal.namespace(), config.group());
-    worker = Optional.of(BackstayWorker.start(settings, servers, metrics, time));
+    worker =
+        Optional.of(BackstayWorker.start(settings, process.servers(), process.metrics(), time));
+    runs = Optional.of(Runs.connect(settings.access(), temporal.namespace(), config.group(), time));
+    Connection connection = new OwnConnection();
+    console =
+        Optional.of(
+            new ConsoleRuns(
+                connection,
+                new RunStarter(
+                    connection, process.authority().authority(), config.node(), this::log),
+                temporal
+                    .webOrigin()
+                    .map(origin -> new TemporalLinks(origin, temporal.namespace()))));
+  }
+
+  /** The run has already started, so a failure here must not look like a refusal. */
+  private synchronized void log(GivenCommand command) {
+    LOG.info("{}: {}", command.user(), command.command());
+    try {
+      commands.add(command);
+    } catch (IOException e) {
+      LOG.error("could not write to the command log: {}", e.toString());
+    }
   }
 
   private TemporalAccess access(ServerConfig.Temporal temporal) {
@@ -63,7 +105,10 @@ final class WorkerService implements RoleService {
   }
 
   @Override
-  public Reply answer(Peer peer, Command command) throws RefusedException {
+  public Reply answer(Peer peer, Command command)
+      throws RefusedException, IOException, InterruptedException {
+    CommandRights.requireRole(peer, command);
+    if (command instanceof Command.ForConsole request) return console.orElseThrow().answer(request);
     if (command instanceof Command.DescribeWorker)
       return new Reply.WorkerFacts(
           worker.flatMap(BackstayWorker::trouble),
@@ -80,5 +125,40 @@ final class WorkerService implements RoleService {
   @Override
   public void stop() {
     worker.ifPresent(BackstayWorker::close);
+    runs.ifPresent(Runs::close);
+  }
+
+  private final class OwnConnection implements Connection {
+    @Override
+    public String group() {
+      return config.group();
+    }
+
+    @Override
+    public String catalogName() {
+      throw new IllegalStateException("the console's runs send no commands to the catalog");
+    }
+
+    @Override
+    public Servers servers() {
+      return process.servers();
+    }
+
+    /** Probes first, because other calls keep trying for longer than a gateway waits. */
+    @Override
+    public Runs runs() throws UnreachableException {
+      if (worker.orElseThrow().reachesTemporal()) return runs.orElseThrow();
+      throw new UnreachableException("Temporal does not answer the worker " + config.name(), null);
+    }
+
+    @Override
+    public Signer signer() throws UnreachableException {
+      throw new UnreachableException("a worker has no operator key", null);
+    }
+
+    @Override
+    public Time time() {
+      return time;
+    }
   }
 }

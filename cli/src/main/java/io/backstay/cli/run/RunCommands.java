@@ -9,6 +9,7 @@ import io.backstay.cli.terminal.Table;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
 import io.backstay.worker.RunKey;
+import io.backstay.worker.Runs;
 import io.backstay.workflow.RunInput;
 import java.util.List;
 import java.util.Locale;
@@ -68,10 +69,7 @@ public final class RunCommands {
           shell
               .client()
               .runs()
-              .list(
-                  Optional.ofNullable(volume),
-                  open ? RunClient.Which.OPEN : RunClient.Which.ALL,
-                  limit),
+              .list(Optional.ofNullable(volume), open ? Runs.Which.OPEN : Runs.Which.ALL, limit),
           ListAll::table,
           "list runs");
     }

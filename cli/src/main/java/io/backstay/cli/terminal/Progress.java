@@ -2,6 +2,7 @@ package io.backstay.cli.terminal;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.run.Meter;
 import io.backstay.client.run.RunProgress;
 import io.backstay.policy.DurationText;
 import java.io.PrintStream;

@@ -48,6 +48,9 @@ class StolenGatewayTest {
           "ListPoints",
           "ReadCatalog",
           "ListSchedules",
+          "ListRuns",
+          "ShowRun",
+          "ShowSchedules",
           "FindOwnPlace",
           "AskAboutPaths",
           "ReportHost");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.connection.WaitingFor;
+import io.backstay.client.run.Meter;
 import io.backstay.client.run.RunProgress;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayOutputStream;

@@ -124,19 +124,17 @@ public final class RunClient {
    *
    * @param volume empty for all volumes
    */
-  public Partial<List<Listed>> list(Optional<String> volume, Which which, int limit)
+  public Partial<List<Listed>> list(Optional<String> volume, Runs.Which which, int limit)
       throws RefusedException, IOException, InterruptedException {
-    Runs.Which wanted = which == Which.OPEN ? Runs.Which.OPEN : Runs.Which.ALL;
     try {
       return new Partial<>(
-          connection.runs().list(volume, wanted, limit).stream().map(Listed::of).toList(),
-          Map.of());
+          connection.runs().list(volume, which, limit).stream().map(Listed::of).toList(), Map.of());
     } catch (UnreachableException e) {
       if (e.getCause() instanceof NoOperatorKeyException) throw e;
       KnownOperations known = KnownOperations.ask(connection.servers(), volume, e.getMessage());
       return new Partial<>(
           known.reports().stream()
-              .filter(report -> which == Which.ALL || report.running())
+              .filter(report -> which == Runs.Which.ALL || report.running())
               .limit(limit)
               .map(Listed::of)
               .toList(),
@@ -349,10 +347,5 @@ public final class RunClient {
    */
   public void requireAvailable() throws UnreachableException {
     connection.runs();
-  }
-
-  public enum Which {
-    OPEN,
-    ALL
   }
 }

@@ -58,7 +58,7 @@ public record ListedSchedule(
       throws UnreachableException, RefusedException {
     ListedSchedule plain = of(record);
     if (found.isEmpty()) return plain;
-    Found ownFound = found.get();
+    Found known = found.get();
     return new ListedSchedule(
         plain.schedule,
         plain.run,
@@ -66,13 +66,13 @@ public record ListedSchedule(
         plain.volumes,
         plain.when,
         plain.atOnce,
-        ownFound.paused(),
-        ownFound.paused() ? Optional.empty() : ownFound.next(),
-        ownFound.last(),
-        ownFound.lastRun().isPresent()
-            ? Optional.of(outcome(runs, ownFound.lastRun().get()))
+        known.paused(),
+        known.paused() ? Optional.empty() : known.next(),
+        known.last(),
+        known.lastRun().isPresent()
+            ? Optional.of(outcome(runs, known.lastRun().get()))
             : Optional.empty(),
-        ownFound.missed());
+        known.missed());
   }
 
   private static Map<String, Object> shown(Map<String, Object> with) {

@@ -11,6 +11,7 @@ import io.backstay.policy.IdleSchedule;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogSchedules;
+import io.backstay.worker.Runs;
 import io.backstay.worker.Schedules;
 import java.io.IOException;
 import java.time.Instant;
@@ -40,9 +41,10 @@ public final class ScheduleClient {
     List<ScheduleRecord> records = all.all();
     try {
       Schedules temporal = temporal();
+      Runs runs = connection.runs();
       List<ListedSchedule> rows = new ArrayList<>();
       for (ScheduleRecord record : records)
-        rows.add(ListedSchedule.of(record, temporal.found(record.name()), connection.runs()));
+        rows.add(ListedSchedule.of(record, temporal.found(record.name()), runs));
       return new Partial<>(rows, Map.of());
     } catch (UnreachableException e) {
       String effect =

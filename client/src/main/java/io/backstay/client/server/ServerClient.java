@@ -21,6 +21,7 @@ import io.backstay.workflow.Drain;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -200,7 +201,13 @@ public final class ServerClient {
     List<GivenCommand> commands = new ArrayList<>();
     Map<String, String> missing = new TreeMap<>();
     Set<String> done = new HashSet<>(Set.of(host));
-    for (ServerRecord server : all()) {
+    // Installed from the package, only storage servers and archives can read all logs of their
+    // host.
+    List<Role> preferred = List.of(Role.WORKER, Role.STORAGE, Role.ARCHIVE);
+    for (ServerRecord server :
+        all().stream()
+            .sorted(Comparator.comparing(one -> -preferred.indexOf(one.role())))
+            .toList()) {
       if (done.contains(server.node())) continue;
       try {
         commands.addAll(

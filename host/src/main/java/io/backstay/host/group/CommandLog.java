@@ -5,39 +5,55 @@ import io.backstay.model.GivenCommand;
 import io.backstay.server.GivenCommands;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Records who ran which command on this host (rule N7), as one JSON line per command. Any server on
  * this host can serve the log to other hosts.
+ *
+ * @param file receives new commands; {@link #newest} also reads the host's other command logs
  */
-public record CommandLog(Layout layout) implements GivenCommands {
+public record CommandLog(Layout layout, Path file) implements GivenCommands {
   /** Maximum number of commands in one reply. */
   public static final int SHOWN_MAX = 1000;
 
   /** The log is rotated at this size. One older file is kept. */
   static final long BYTES_MAX = 4L << 20;
 
-  private Path file() {
-    return layout.log("commands");
+  private static final String OF_SERVER = ".commands";
+
+  public CommandLog(Layout layout) {
+    this(layout, layout.log("commands"));
   }
 
-  private Path older() {
-    return layout.log("commands.1");
+  /** For a server that may run as {@link ServerUser}, who cannot write to the host's log. */
+  public static CommandLog ofServer(Layout layout, String server) {
+    return new CommandLog(layout, layout.log(server).resolveSibling(server + OF_SERVER + ".log"));
+  }
+
+  private static Path older(Path file) {
+    return file.resolveSibling(file.getFileName().toString().replaceFirst("log$", "1.log"));
   }
 
   @Override
   public void add(GivenCommand command) throws IOException {
-    if (Files.exists(file()) && Files.size(file()) > BYTES_MAX)
-      Files.move(file(), older(), StandardCopyOption.REPLACE_EXISTING);
+    if (Files.exists(file) && Files.size(file) > BYTES_MAX)
+      Files.move(file, older(file), StandardCopyOption.REPLACE_EXISTING);
     Files.writeString(
-        file(),
+        file,
         Cbor.json().writeValueAsString(command) + "\n",
         StandardOpenOption.CREATE,
         StandardOpenOption.APPEND);
@@ -48,18 +64,52 @@ public record CommandLog(Layout layout) implements GivenCommands {
    */
   @Override
   public List<GivenCommand> newest(int count) throws IOException {
-    List<String> lines = new ArrayList<>();
-    for (Path file : List.of(older(), file()))
-      if (Files.exists(file)) lines.addAll(Files.readAllLines(file, StandardCharsets.UTF_8));
-    List<GivenCommand> all = new ArrayList<>();
     int shown = Math.min(count, SHOWN_MAX);
-    for (String line : lines.subList(Math.max(0, lines.size() - shown), lines.size())) {
-      try {
-        all.add(Cbor.json().readValue(line, GivenCommand.class));
-      } catch (JsonProcessingException e) {
-        // Power was lost while this line was being written.
+    List<GivenCommand> all = new ArrayList<>();
+    for (Path log : logs()) {
+      List<String> lines = new ArrayList<>(lines(older(log)));
+      lines.addAll(lines(log));
+      for (String line : last(lines, shown)) parse(line).ifPresent(all::add);
+    }
+    all.sort(Comparator.comparing(GivenCommand::at));
+    return last(all, shown);
+  }
+
+  private Set<Path> logs() throws IOException {
+    Path own = new CommandLog(layout).file();
+    Set<Path> logs = new TreeSet<>(List.of(own, file));
+    // Only root can list the directory if servers run as another user.
+    if (!Files.isReadable(own.getParent())) return logs;
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(own.getParent())) {
+      for (Path entry : entries) {
+        String name = entry.getFileName().toString();
+        if (Files.isDirectory(entry)) logs.add(ofServer(layout, name).file());
+        else if (name.endsWith(OF_SERVER + ".log")) logs.add(entry);
       }
     }
-    return all;
+    return logs;
+  }
+
+  /** The file may belong to another user, so links are not followed and the size is limited. */
+  private static List<String> lines(Path file) throws IOException {
+    if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) return List.of();
+    try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+      return new String(in.readNBytes(2 * (int) BYTES_MAX), StandardCharsets.UTF_8)
+          .lines()
+          .toList();
+    }
+  }
+
+  private static Optional<GivenCommand> parse(String line) {
+    try {
+      return Optional.ofNullable(Cbor.json().readValue(line, GivenCommand.class))
+          .filter(command -> command.at() != null);
+    } catch (JsonProcessingException e) {
+      return Optional.empty(); // Power was lost while this line was being written.
+    }
+  }
+
+  private static <T> List<T> last(List<T> all, int count) {
+    return all.subList(Math.max(0, all.size() - count), all.size());
   }
 }

@@ -11,6 +11,7 @@ import io.backstay.model.WebAddress;
 import io.backstay.net.HostPort;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.time.Instant;
 import java.util.Collections;
@@ -93,6 +94,14 @@ public record GroupFile(
 
     public TemporalPlace(String address, String uiUrl, String namespace, boolean embedded) {
       this(address, uiUrl, namespace, embedded, embedded);
+    }
+
+    /** The address of the web UI, without the secret path. */
+    Optional<String> uiOrigin() {
+      return Optional.of(uiUrl)
+          .filter(url -> !url.isEmpty())
+          .map(URI::create)
+          .map(url -> url.getScheme() + "://" + url.getRawAuthority());
     }
 
     boolean hasOwnCertificate() {

@@ -437,7 +437,8 @@ public final class Setup implements Closeable {
             .cluster()
             .map(name ->
                 new ServerConfig.Cluster(
-                    name, layout.clusterAuthority().toString(), place.payloadKey())));
+                    name, layout.clusterAuthority().toString(), place.payloadKey())),
+        place.uiOrigin());
   }
 
   /** Updates one section: the address of Temporal or of the console may have changed. */

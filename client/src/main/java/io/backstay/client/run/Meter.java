@@ -1,4 +1,4 @@
-package io.backstay.cli.terminal;
+package io.backstay.client.run;
 
 import java.time.Duration;
 import java.util.ArrayDeque;

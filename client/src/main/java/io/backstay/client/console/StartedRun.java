@@ -1,0 +1,12 @@
+package io.backstay.client.console;
+
+import java.util.Optional;
+
+/**
+ * A run that was started with a pass.
+ *
+ * @param summary description such as "hash backup of vol0"
+ * @param target the file that a restore creates, as HOST:/path
+ */
+public record StartedRun(
+    String workflowId, String runId, String summary, Optional<String> target) {}

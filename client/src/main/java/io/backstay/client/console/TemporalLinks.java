@@ -1,0 +1,21 @@
+package io.backstay.client.console;
+
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * Makes links into Temporal's web UI that contain no secret (rule W10). They lead to the page in
+ * deployment/temporal/link.go.
+ *
+ * @param origin such as "http://127.0.0.1:8233"
+ */
+public record TemporalLinks(String origin, String namespace) {
+  String to(String workflowId, String runId) {
+    return "%s/open#namespace=%s&workflow=%s&run=%s"
+        .formatted(origin, encoded(namespace), encoded(workflowId), encoded(runId));
+  }
+
+  private static String encoded(String text) {
+    return URLEncoder.encode(text, StandardCharsets.UTF_8);
+  }
+}
