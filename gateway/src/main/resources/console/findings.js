@@ -1,0 +1,150 @@
+// Findings: the evidence, the loss, and the command with the host to type it on (rule W6).
+
+import { useState } from '/vendor/hooks.js';
+import { now } from './api.js';
+import { el } from './dom.js';
+import { capital, count, duration, millis, minute, names } from './format.js';
+import { isStale, live } from './live.js';
+import { TONES, command, facts, hero } from './parts.js';
+import { link } from './route.js';
+
+const PAGE_SIZE = 20;
+const OTHERWISE_MAX = 5;
+
+/**
+ * For each kind of finding: its heading, and the state of a volume that has it. V is the volume,
+ * S the server, and X whichever of them the finding has. See docs/reference/findings.md.
+ */
+const KINDS = {
+  'archive-away': ['Archive S does not answer', 'Archive away'],
+  'archive-damaged': ['The backup of V at S is damaged', 'Damaged'],
+  'archive-indexing': ['Archive S is still reading its index', 'Indexing'],
+  'archive-lost': ['The files of archive S are gone', 'Copy lost'],
+  'archive-old': ['Archive S is missing changes of V', 'Copy behind'],
+  'catalog-away': ['The catalog does not answer'],
+  'catalog-lost': ['The files of the catalog are gone'],
+  'catalog-old': ['The catalog was rolled back'],
+  'certificate-expired': ['The certificate of S needs renewal'],
+  'copies-together': ['All copies of V are in one place', 'In one place'],
+  'diffs-not-accepted': ['An archive rejects the changes of V', 'Rejected'],
+  'disk-filling': ['The disk of S is filling up'],
+  'disk-full': ['The disk of S is full', 'Disk full'],
+  'export-fails': ['An export of V cannot be read', 'Export fails'],
+  'file-deleted': ['A file of V was deleted while in use', 'File deleted'],
+  'gateway-away': ['Gateway S does not answer'],
+  'half-way': ['V has no complete backup yet', 'Incomplete'],
+  'log-filling': ['The log of V is filling up', 'Log filling'],
+  'log-late': ['The changes of V arrive late', 'Late'],
+  'log-overflow': ['The log of V has overflowed', 'Interrupted'],
+  'no-point': ['V has no restore point'],
+  'point-old': ['The newest point of V is old', 'Late'],
+  'proxy-away': ['Proxy S does not answer', 'Proxy away'],
+  'proxy-filling': ['Proxy S is filling up', 'Proxy filling'],
+  'proxy-lost': ['The files of proxy S are gone', 'Proxy lost'],
+  'retention-unscheduled': ['Nothing removes the old points of V'],
+  'run-blocked': ['A run of X is blocked', 'Blocked'],
+  'run-paused': ['A run is paused', 'Paused'],
+  'run-stuck': ['A run is stuck', 'Stuck'],
+  'schedule-idle': ['A schedule does nothing for some volumes'],
+  'schedule-late': ['A schedule of V is late', 'Late'],
+  'server-crashing': ['S keeps crashing'],
+  'size-changed': ['The size of V has changed', 'Size changed'],
+  'standby-away': ['Standby S does not answer', 'Standby away'],
+  'standby-lost': ['The standby of V is lost', 'Standby lost'],
+  'storage-away': ['Storage server S does not answer', 'Storage away'],
+  'storage-damaged': ['The log or metadata of X is damaged', 'Source damaged'],
+  'storage-half-way': ['The restore of V was not completed', 'Half restored'],
+  'storage-lost': ['The data of X is gone', 'Source lost'],
+  'storage-not-serving': ['Clients cannot use V', 'Not served'],
+  'storage-old': ['The data of X was rolled back', 'Rolled back'],
+  'supervisor-away': ['A supervisor is not running'],
+  'temporal-away': ['Temporal does not answer, so no runs start'],
+  'volume-rewritten': ['Most of V was rewritten', 'Rewritten'],
+  'volume-unknown': ['V is missing from the catalog'],
+  'worker-away': ['Worker S does not answer'],
+};
+
+export const stateWord = finding => KINDS[finding.kind]?.[1];
+
+function heading({ kind, volume, server }) {
+  const subjects = { V: volume, S: server, X: volume ?? server };
+  const template = KINDS[kind]?.[0];
+  if (template?.match(/\b[VSX]\b/g)?.every(letter => subjects[letter]) ?? template) {
+    return template.replace(/\b[VSX]\b/g, letter => subjects[letter]);
+  }
+  return capital(kind.replaceAll('-', ' ')) + (subjects.X ? `: ${subjects.X}` : '');
+}
+
+export function findingCard({ level, finding, host }) {
+  const tone = isStale() ? 'unknown' : TONES[level];
+  const since = finding.since
+    && `since ${minute(finding.since, now())}, ${duration(now() - millis(finding.since))}`;
+  const rows = live.overview.rows.filter(row => (finding.volume
+    ? row.volumes.includes(finding.volume)
+    : row.copies.includes(finding.server)));
+  return el('article.card.finding', { key: finding.id, 'data-kind': finding.kind, 'data-tone': tone },
+    el('header',
+      el('h2', { class: tone }, el('span.unseen', `${capital(level.toLowerCase())}: `),
+        el('span', heading(finding))),
+      el('p', el('code', finding.kind), since)),
+    el('div',
+      facts([
+        ['Found', ...finding.evidence.map(capitalUnlessName)],
+        ['Affects', rows.length === 1
+          ? el('a', { href: link('volumes', rows[0].id) }, rows[0].name)
+          : names(rows.map(row => row.name), 6)],
+        ['Loses', finding.loses && el('strong', capitalUnlessName(finding.loses))],
+        ['Not possible', ...finding.ruledOut.map(one => capitalUnlessName(one.why))],
+        ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
+      ]),
+      el('div.next',
+        el('h3', 'What to do'),
+        finding.first && el('p', capitalUnlessName(finding.first)),
+        finding.next && [
+          el('p', finding.first ? 'Then type' : 'Type', host && [' on ', el('b', host)], ':'),
+          command(finding.next),
+        ],
+        !finding.first && !finding.next && el('p', 'No command helps. See what was found.'),
+        finding.needsApproval
+          && el('p.note', 'This loses data, so it can only be approved in a terminal.'))));
+}
+
+/** Sentences may begin with the name of a volume or server, whose case must not change. */
+export function capitalUnlessName(text) {
+  const first = text.match(/^[\w-]*/)[0];
+  const isName = /[\d_-]/.test(first) || live.overview.rows.some(row => row.name === first);
+  return isName ? text : capital(text);
+}
+
+function otherwise(remedies) {
+  const more = remedies.length - OTHERWISE_MAX;
+  return el('details',
+    el('summary', `What to do for ${count(remedies.length, 'volume')} if it never comes back`),
+    remedies.slice(0, OTHERWISE_MAX).map(one => el('div.remedy',
+      el('p', el('b', one.volume), one.loses && [' loses ', el('strong', one.loses)]),
+      one.next && (one.next.startsWith('backstay ') ? command(one.next) : el('p', one.next)))),
+    more > 0 && el('p.note', `'backstay doctor' shows the other ${more}.`));
+}
+
+/** What the survey could not find out. */
+export function unknownList({ unknown }) {
+  return unknown.length > 0 && el('ul#unknown.card.plain',
+    unknown.map(text => el('li', el('span.unknown', el('span', 'Not known now: ', text)))));
+}
+
+export function Findings() {
+  const [shown, setShown] = useState(PAGE_SIZE);
+  const { findings, level } = live.overview;
+  const isKnown = !isStale() && level !== 'UNKNOWN';
+  return [
+    findings.length > 0
+      ? hero(isStale() ? 'unknown' : TONES[level], count(findings.length, 'finding'),
+        'In the order of repair: begin with the first, because it may cause the others.')
+      : hero(isKnown ? 'ok' : 'unknown', isKnown ? 'No findings' : 'The findings are unknown',
+        "This page shows what 'backstay doctor' finds."),
+    findings.slice(0, shown).map(findingCard),
+    findings.length > shown && el('p', el('button', { onClick: () => setShown(shown + PAGE_SIZE) },
+      `Show more (${findings.length - shown} left)`)),
+    unknownList(live.overview),
+  ];
+}

@@ -1,0 +1,101 @@
+// Hosts with their places, servers, certificates and disks (rule W9).
+
+import { now } from './api.js';
+import { el, joined } from './dom.js';
+import { capitalUnlessName, findingCard } from './findings.js';
+import { capital, count, minute, names } from './format.js';
+import { isStale, live } from './live.js';
+import { TONES, ago, card, diskUse, hero, state, table } from './parts.js';
+
+/** As in StatusReport: with fewer days left, the renewal must have failed. */
+const CERTIFICATE_DAYS_MIN = 90;
+const FINDINGS_MAX = 3;
+
+const roleOf = server => server.role.toLowerCase();
+const isAway = server => server.state !== 'UP';
+
+export function Hosts() {
+  const { servers, findings, temporal } = live.overview;
+  if (servers.length === 0) {
+    return hero('unknown', 'Hosts are not shown',
+      'Your pass covers only some volumes. Hosts need a pass for all of them.');
+  }
+  const hosts = [...Map.groupBy(servers, server => server.node)];
+  const ofServers = findings.filter(one => !one.finding.volume);
+  const withData = servers.filter(server => ['archive', 'storage', 'proxy'].includes(roleOf(server)));
+  return [
+    verdict(hosts, servers, ofServers),
+    ofServers.slice(0, FINDINGS_MAX).map(findingCard),
+    card('hosts', 'Hosts',
+      el('p', temporal === 'UP'
+        ? state('ok', 'Temporal answers')
+        : state('bad', 'Temporal does not answer')),
+      table([['Host'], ['State'], ['Place', 'w'], ['Servers']], hosts.map(hostRow))),
+    card('servers', 'Servers', null, table(
+      [['Server'], ['Role'], ['State'], ['Host', 'w'], ['Address', 'x'], ['Version', 'x'],
+        ['Running for', 'w r'], ['Certificate', 'w r']],
+      servers.map(serverRow))),
+    card('disks', 'Disks', el('p', 'Servers on one file system show the same numbers'),
+      el('ul.rows', withData.map(one => diskUse(one, `${roleOf(one)} on ${one.node}`)))),
+  ];
+}
+
+function verdict(hosts, servers, findings) {
+  const size = `${count(servers.length, 'server')} on ${count(hosts.length, 'host')}.`;
+  const away = servers.filter(isAway).map(server => server.name);
+  const isCritical = findings.some(one => one.level === 'CRITICAL');
+  const tone = TONES[isCritical ? 'CRITICAL' : 'WARNING'];
+  if (isStale()) return hero('unknown', 'The state of the servers is unknown', size);
+  if (away.length > 0) {
+    return hero(tone, `${names(away)} ${away.length === 1 ? 'does' : 'do'} not answer`, size);
+  }
+  if (findings.length > 0) return hero(tone, 'All servers answer, but something is wrong', size);
+  return hero('ok', 'All servers answer', size);
+}
+
+function hostRow([host, servers]) {
+  const away = servers.filter(isAway).length;
+  const labels = servers.flatMap(server => Object.entries(server.labels).map(one => one.join(' ')));
+  return {
+    key: host,
+    'data-name': host,
+    cells: [
+      el('b.i.host', host),
+      away === 0 ? state('ok', 'Up')
+        : away < servers.length ? state('warn', `${count(away, 'server')} away`)
+          : state('bad', 'No answer'),
+      labels.length > 0 ? joined([...new Set(labels)]) : 'no labels',
+      el('span.servers', servers.map(server => el('kbd', server.name))),
+    ],
+  };
+}
+
+function serverRow(server) {
+  const days = server.certificateDaysLeft;
+  const why = server.trouble ?? server.crashes?.detail;
+  return {
+    key: server.name,
+    'data-name': server.name,
+    cells: [
+      el('b', server.name),
+      capital(roleOf(server)),
+      [serverState(server), why && el('p.why', { title: why }, capitalUnlessName(why))],
+      server.node,
+      el('code', server.address),
+      server.software ?? '–',
+      server.started && !isAway(server) ? ago(server.started, '') : '–',
+      days == null ? '–'
+        : days < CERTIFICATE_DAYS_MIN ? state('warn', count(days, 'day')) : count(days, 'day'),
+    ],
+  };
+}
+
+function serverState({ state: word, since, crashes }) {
+  if (word === 'DOWN') return state('bad', 'Down');
+  if (word !== 'UP') {
+    return state('unknown', since ? `No answer since ${minute(since, now())}` : 'No answer');
+  }
+  return crashes
+    ? state('warn', `Up, after ${count(crashes.count, 'crash', 'crashes')}`)
+    : state('ok', 'Up');
+}

@@ -1,0 +1,131 @@
+// The table of machines and volumes, worst first (rule W5).
+
+import { useState } from '/vendor/hooks.js';
+import { useAnswer } from './api.js';
+import { el, joined } from './dom.js';
+import { capitalUnlessName, stateWord } from './findings.js';
+import { MINUTE, bytes, count } from './format.js';
+import { isStale, live } from './live.js';
+import { TONES, ago, card, command, empty, filterField, state, table } from './parts.js';
+import { link } from './route.js';
+
+const PAGE_SIZE = 50;
+
+const COLUMNS = [
+  ['Name'], ['State'], ['Newest point', 'r'], ['Last 48 hours', 'w history'], ['Backup', 'w'],
+  ['Copies', 'w'], ['Proven', 'w r'], ['Size', 'x r'],
+];
+
+/** The row with this id, or the one that has a volume or a machine of this name. */
+export function findRow(name) {
+  const rows = live.overview.rows;
+  return rows.find(row => row.id === name || row.volumes.includes(name))
+    ?? rows.find(row => row.name === name);
+}
+
+/** The findings about a row's volumes and about the archives that keep them. */
+export function findingsOf(row) {
+  return live.overview.findings.filter(({ finding }) => (finding.volume
+    ? row.volumes.includes(finding.volume)
+    : row.copies.includes(finding.server) || finding.evidence.includes(row.why)));
+}
+
+function isLost(row, archive) {
+  return findingsOf(row)
+    .some(({ finding }) => finding.kind === 'archive-lost' && finding.server === archive);
+}
+
+/** Whether it is certain that no archive has a point. */
+export function hasNothing(row) {
+  return row.restorable === 'NO'
+    || (row.restorable === 'UNKNOWN' && row.copies.every(archive => isLost(row, archive)));
+}
+
+/** The tone and the word for a row. */
+export function stateOf(row) {
+  if (row.restorable === 'NO') return ['bad', 'No restore point'];
+  if (hasNothing(row)) return ['bad', 'No copy left'];
+  if (row.restorable === 'UNKNOWN') return ['unknown', 'Archive away'];
+  if (row.level === 'OK') return ['ok', 'Restorable'];
+  const found = findingsOf(row).filter(one => stateWord(one.finding));
+  const worst = found.find(one => one.level === row.level) ?? found[0];
+  const otherwise = row.level === 'UNKNOWN' ? 'Unknown' : 'Needs attention';
+  return [TONES[row.level], worst ? stateWord(worst.finding) : otherwise];
+}
+
+export const rowLink = (row, page = 'volumes') =>
+  el('a.i', { class: row.kind === 'MACHINE' ? 'vm' : 'vol', href: link(page, row.id) },
+    el('span', row.name));
+
+/** Only the first rows are drawn, so that 500 volumes cost no more than a few. */
+export function Rows({ first = PAGE_SIZE }) {
+  const [filter, setFilter] = useState('');
+  const [limit, setLimit] = useState(first);
+  const history = useAnswer('/history', { every: MINUTE }).data?.volumes ?? {};
+  const all = live.overview.rows;
+  const matching = all.filter(row => row.name.toLowerCase().includes(filter.trim().toLowerCase()));
+  const left = matching.length - limit;
+  return card('rows', 'Machines and volumes',
+    all.length > 0 && filterField('Filter by name', filter, setFilter),
+    matching.length > 0
+      ? table(COLUMNS, matching.slice(0, limit).map(row => tableRow(row, history)))
+      : nothing(all),
+    left > 0 && el('footer',
+      el('button#more-rows.quiet', { onClick: () => setLimit(limit + PAGE_SIZE) },
+        `Show ${Math.min(left, PAGE_SIZE)} more`),
+      `${limit} of ${matching.length}, worst first`));
+}
+
+function nothing(all) {
+  if (all.length > 0) return empty('No name contains this text.');
+  if (live.overview.level === 'UNKNOWN') return empty('The list of volumes is not known now.');
+  return el('div.form.narrow',
+    el('p', 'Add a virtual machine or a disk in a terminal. It appears here within seconds.'),
+    command('backstay vm add NAME'),
+    command('backstay volume add NAME --kind plain --device PATH'));
+}
+
+function tableRow(row, history) {
+  const [tone, word] = stateOf(row);
+  const why = tone !== 'ok' && !isStale() && row.why && capitalUnlessName(row.why);
+  return {
+    key: row.id,
+    'data-name': row.name,
+    cells: [
+      rowLink(row),
+      [state(tone, word), why && el('p.why', { title: why }, why)],
+      row.upTo ? ago(row.upTo, '') : hasNothing(row) ? 'none' : 'unknown',
+      strip(history[row.volumes[0]]),
+      row.backup,
+      joined(row.copies.map(archive => copy(row, archive))),
+      row.proven ? ago(row.proven) : 'never',
+      bytes(row.sizeBytes),
+    ],
+  };
+}
+
+function copy(row, archive) {
+  if (row.level === 'OK') return archive;
+  if (isLost(row, archive)) return [el('s', archive), ' lost'];
+  const server = live.overview.servers.find(one => one.name === archive);
+  return server && server.state !== 'UP' ? `${archive} away` : archive;
+}
+
+/** Draws one character of GET /history in each 2.5 pixels. */
+function strip(history) {
+  if (!history) return el('i.strip.none', { role: 'img', 'aria-label': 'Not known' });
+  const runs = pattern => [...history.matchAll(pattern)];
+  const path = (pattern, inset) => runs(pattern)
+    .map(run => `M${run.index} 0h${run[0].length - inset}v10H${run.index}z`)
+    .join('');
+  const gaps = runs(/x+/g).length;
+  const kind = history.includes('=') ? 'Continuous' : history.includes('|') ? 'Points' : 'No points';
+  return el('svg.strip', {
+    viewBox: `0 0 ${history.length} 10`,
+    preserveAspectRatio: 'none',
+    role: 'img',
+    'aria-label': gaps ? `${kind}, ${count(gaps, 'gap')}` : kind,
+  },
+  el('path.points', { d: path(/=+/g, 0) + path(/\|/g, 0.2) }),
+  el('path.missed', { d: runs(/x+/g).map(run => `M${run.index} 5h${run[0].length}`).join('') }));
+}
