@@ -106,7 +106,7 @@ export function missingRight(right) {
       ? `Your right to ${RIGHTS[right]} ended at ${minute(end, now())}.`
       : `Your pass does not allow you to ${RIGHTS[right]}.`,
     ' An operator gets a new link with:'),
-    command(`backstay console --may ${right === 'see' ? 'see' : 'see,' + right}`));
+    command('backstay console'));
 }
 
 /** A command line from its words, quoted for bash and zsh. Empty words are left out. */

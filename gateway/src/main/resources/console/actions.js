@@ -1,0 +1,47 @@
+// Starts the runs that a pass allows (rule W11).
+
+import { useState } from '/vendor/hooks.js';
+import { may, send, useAnswer, volumePath } from './api.js';
+import { el } from './dom.js';
+import { SECOND, capital } from './format.js';
+import { failure } from './parts.js';
+import { progress, runLink, runState } from './runs.js';
+
+/** Returns button(id, label, action, gid), and the outcome of the last click to show beside it. */
+export function useActions(volume) {
+  const [last, setLast] = useState({});
+  const [ended, setEnded] = useState(null);
+  const { started, error, isStarting } = last;
+  const isFollowed = started && ended?.runId !== started.runId;
+  const answer = useAnswer(isFollowed ? runPath(started) : null, { every: 2 * SECOND });
+  if (answer.isCurrent && answer.data?.ended) setEnded(answer.data);
+  const run = isFollowed ? answer.isCurrent && answer.data : ended;
+
+  async function start(action, gid) {
+    setLast({ isStarting: true });
+    try {
+      const response = await send('POST', volumePath(volume, '/runs'), { body: { action, gid } });
+      setLast({ started: await response.json() });
+    } catch (refusal) {
+      setLast({ error: refusal });
+    }
+  }
+
+  const button = (selector, label, action, gid) => el(`button${selector}`, {
+    disabled: !may('run'),
+    'aria-disabled': isStarting,
+    title: may('run') ? undefined : 'Your pass does not allow you to start runs',
+    onClick: () => isStarting || start(action, gid),
+  }, label);
+  const outcome = error ? failure(error)
+    : isStarting ? el('p.outcome', { role: 'status' }, el('span.busy', 'Starting…'))
+      : started && el('div.outcome', { role: 'status', 'data-state': run?.state },
+        el('p', run ? runState(run) : el('span.busy', 'Started'), ' ',
+          runLink(started, capital(started.summary))),
+        started.target && el('p.note', 'The new file: ', el('code.target', started.target)),
+        run && !run.ended && el('div.note', progress(run)),
+        run?.error && failure(run.error));
+  return { button, outcome };
+}
+
+const runPath = ({ workflowId, runId }) => `/run?${new URLSearchParams({ id: workflowId, runId })}`;
