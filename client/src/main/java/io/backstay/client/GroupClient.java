@@ -2,6 +2,7 @@ package io.backstay.client;
 
 import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.file.FileClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;
@@ -51,6 +52,11 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** Restore points as NBD disks. */
   public ExportClient exports() {
     return new ExportClient(connection);
+  }
+
+  /** The files inside restore points, and downloads. */
+  public FileClient files() {
+    return new FileClient(connection);
   }
 
   /** Schedules and policies. */

@@ -1,6 +1,8 @@
 package io.backstay.host;
 
 import io.backstay.client.GroupClient;
+import io.backstay.client.connection.NoOperatorKeyException;
+import io.backstay.client.connection.VolumeRecords;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.client.status.HostFacts;
 import io.backstay.host.connection.GroupConnection;
@@ -27,6 +29,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.seam.Time;
 import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalAccess;
 import io.backstay.worker.TemporalCheck;
 import java.io.Closeable;
@@ -86,6 +89,33 @@ public final class LocalGroup implements Closeable {
   /** Like {@link #client()}, but also works if the group is stopped. */
   public GroupClient client(GroupFile file) {
     return connection().client(file);
+  }
+
+  /**
+   * Prepares to read the content of a volume's points. Without an operator key, that is possible
+   * only from an archive on this host, with that archive's own certificate (rule W12). Earlier
+   * clients may become invalid.
+   *
+   * @param named the archive that the user chose, or null
+   * @return the archive to read from; null to choose as a restore does
+   * @throws UnreachableException if this host has neither an operator key nor such an archive
+   */
+  public String prepareReading(String volume, String named)
+      throws RefusedException, IOException, InterruptedException {
+    GroupFile file = running();
+    if (file.isOfFirstHost() || connection().operator().exist()) return named;
+    Optional<String> archive =
+        VolumeRecords.find(connection().servers(file), volume).copies().stream()
+            .filter(copy -> file.has(copy) && (named == null || named.equals(copy)))
+            .findFirst();
+    if (archive.isEmpty())
+      throw new UnreachableException(
+          "this host has no operator key", new NoOperatorKeyException(file.catalog().host()));
+    synchronized (this) {
+      connection.close();
+      connection = new GroupConnection(layout, time, archive);
+    }
+    return archive.get();
   }
 
   /** For low-level work that the API does not cover, such as joining or moving a group. */

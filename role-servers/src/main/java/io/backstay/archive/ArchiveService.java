@@ -1,6 +1,7 @@
 package io.backstay.archive;
 
 import io.backstay.archive.export.OpenExports;
+import io.backstay.archive.files.FileService;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.intake.DiffIntake;
 import io.backstay.archive.intake.Intakes;
@@ -73,6 +74,7 @@ public final class ArchiveService implements RoleService {
   private final Operations<ArchiveVolume> operations;
   private final Targets targets;
   private final Optional<OpenExports> exports;
+  private final Optional<FileService> files;
   private final Optional<SharedMemories> memories;
 
   /** Creates an archive that serves no exports. */
@@ -86,10 +88,17 @@ public final class ArchiveService implements RoleService {
    */
   public ArchiveService(RoleParts parts, SharedMemories memories, VolumeDoor door)
       throws IOException {
-    this(parts, Optional.of(new Way(memories, door)));
+    this(parts, Optional.of(new Way(memories, door, Optional.empty())));
   }
 
-  private record Way(SharedMemories memories, VolumeDoor door) {}
+  /** Creates an archive that also sends the files in its points. */
+  public ArchiveService(
+      RoleParts parts, SharedMemories memories, VolumeDoor door, FileService.Host host)
+      throws IOException {
+    this(parts, Optional.of(new Way(memories, door, Optional.of(host))));
+  }
+
+  private record Way(SharedMemories memories, VolumeDoor door, Optional<FileService.Host> host) {}
 
   private ArchiveService(RoleParts parts, Optional<Way> way) throws IOException {
     this.parts = parts;
@@ -109,6 +118,15 @@ public final class ArchiveService implements RoleService {
     this.deletion = new DeletionInTime(parts, store, deleted, operations);
     this.memories = way.map(Way::memories);
     this.exports = way.isEmpty() ? Optional.empty() : Optional.of(exports(way.get()));
+    this.files =
+        way.flatMap(Way::host)
+            .map(host ->
+                new FileService(
+                    parts,
+                    host,
+                    exports.orElseThrow(),
+                    new LentPoints(parts, store, points),
+                    points::open));
   }
 
   private OpenExports exports(Way way) throws IOException {
@@ -133,6 +151,7 @@ public final class ArchiveService implements RoleService {
     histories.start();
     for (ArchiveVolume volume : store.all()) points.look(volume.volume());
     if (exports.isPresent()) exports.get().start();
+    if (files.isPresent()) files.get().start();
     operations.resume();
     earlier.start();
     deletion.start();
@@ -224,6 +243,7 @@ public final class ArchiveService implements RoleService {
     parts.crashes().stop();
     earlier.stop();
     deletion.stop();
+    files.ifPresent(FileService::stop);
     if (exports.isPresent()) exports.get().stop();
     operations.stop();
     for (ArchiveVolume volume : store.all()) intakes.displace(volume.volume());
@@ -366,6 +386,7 @@ public final class ArchiveService implements RoleService {
       }
       case Message.OpenWdiffs open -> diffs.take(channel, open);
       case Message.OpenPoint open -> new PointSender(parts, store, points).send(channel, open);
+      case Message.OpenFiles open when files.isPresent() -> files.get().serve(channel, open);
       default ->
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,

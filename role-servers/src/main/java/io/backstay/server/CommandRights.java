@@ -11,6 +11,7 @@ import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.HashSource;
+import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.Servers;
@@ -60,6 +61,27 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
     if (servers.catalog().volumes().values().stream().noneMatch(one -> one.device().equals(path)))
       throw new RefusedException(
           RefusalCode.NOT_AUTHORISED, "a gateway may examine only the source of a volume");
+  }
+
+  /**
+   * The content of a point is for operators, and for gateways with a pass, which the caller must
+   * check (rule W12). An archive also accepts its own certificate, which commands on its host use:
+   * whoever has that key can read the archive's files anyway.
+   */
+  public static void requireReader(Peer peer, Message.OpenFiles open, String archive)
+      throws RefusedException {
+    if (peer.role() == Role.OPERATOR
+        || peer.role() == Role.GATEWAY && open.pass().isPresent()
+        || peer.role() == Role.ARCHIVE && peer.name().equals(archive)) return;
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED,
+                "reading a restore point requires an operator key or a pass")
+            .attempted("read gid %d of %s".formatted(open.gid(), open.volume()))
+            .found("the request came from the %s %s".formatted(peer.role().word(), peer.name()))
+            .next(
+                "run the command on the group's first host, on an operator's machine, or on the host of "
+                    + archive));
   }
 
   /** The first check of {@link #require}, for commands that are not about a volume. */

@@ -9,6 +9,7 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -69,6 +70,12 @@ public final class RemoteServers implements Servers, AutoCloseable {
     } catch (RefusedException e) {
       return new Reply.Refused(e.refusal());
     }
+  }
+
+  @Override
+  public Channel open(String server)
+      throws RefusedException, UnreachableException, InterruptedException {
+    return dialer.open(server, addressOf(server));
   }
 
   /** Whether the catalog has started a new history that this side did not know about (rule J3). */

@@ -14,9 +14,9 @@ import java.util.concurrent.FutureTask;
  * Reads an image a few ranges ahead. Returns the ranges in address order, without gaps, up to the
  * end of the image. Memory: at most {@link #AHEAD} + 2 buffers of the pool.
  */
-final class Prefetch implements AutoCloseable {
+public final class Prefetch implements AutoCloseable {
   /** Number of ranges that are read in parallel: enough to keep the disk busy. */
-  static final int AHEAD = 6;
+  public static final int AHEAD = 6;
 
   private final Time time;
   private final BufferPool pool;
@@ -26,7 +26,7 @@ final class Prefetch implements AutoCloseable {
   private volatile boolean closed;
   private boolean ended;
 
-  Prefetch(Time time, BufferPool pool, RangeSource source, long from) {
+  public Prefetch(Time time, BufferPool pool, RangeSource source, long from) {
     this.time = time;
     this.pool = pool;
     this.source = source;
@@ -34,7 +34,7 @@ final class Prefetch implements AutoCloseable {
   }
 
   /** Returns the next range, which the caller then owns. Empty after the last range. */
-  Optional<Range> next() throws IOException, InterruptedException {
+  public Optional<Range> next() throws IOException, InterruptedException {
     if (ended) return Optional.empty();
     try {
       Optional<Range> range = slots.take().get();

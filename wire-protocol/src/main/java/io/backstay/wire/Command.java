@@ -24,7 +24,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.regex.Pattern;
 
 /**
  * The requests that a server accepts. Each is answered by one {@link Reply}. Long-running work runs
@@ -541,18 +540,6 @@ public sealed interface Command {
     public OpenExport {
       Names.require("volume", volume);
       Names.require("volume", name);
-    }
-
-    private static final Pattern LEASED = Pattern.compile("read-[0-9a-f]{16}");
-
-    /** A private, writable export that the archive closes after a period without clients. */
-    public static OpenExport leased(String volume, long gid, long random) {
-      return new OpenExport(volume, gid, "read-%016x".formatted(random), true);
-    }
-
-    /** Whether the export is leased. Read from the name, because the export list may be lost. */
-    public static boolean isLeased(String name) {
-      return LEASED.matcher(name).matches();
     }
   }
 

@@ -3,14 +3,19 @@ package io.backstay.wire;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
+import io.backstay.files.FileEntry;
+import io.backstay.files.GuestPaths;
+import io.backstay.files.Partition;
 import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
+import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.Session;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.seam.ChangeStamp;
 import java.time.Instant;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
@@ -432,6 +437,74 @@ public sealed interface Message {
 
   /** Like {@link WlogIdle}; sent once all offers up to the given cut have been answered. */
   record WdiffIdle(int session, long gid, Instant at) implements Message {}
+
+  // ---- the content of a point, archive to operator or gateway (rule W12)
+
+  /**
+   * Asks an archive for the content of a point. An {@link Answer} can refuse it at any time.
+   *
+   * <pre>
+   *   list:   FilesFound, FilesListed ..., FilesEnd
+   *   copy:   FilesFound, (FileBegin, FileBytes or FileZeroes ...) ..., FilesEnd
+   *   image:  FileBegin, ImageChunk or FileZeroes ..., FilesEnd
+   * </pre>
+   *
+   * @param pass required from a gateway
+   * @param partition empty to search all partitions
+   * @param limit for a list, the maximum number of entries; for an image, the maximum bytes per
+   *     second, or 0 for any rate
+   */
+  record OpenFiles(
+      String volume,
+      long gid,
+      Optional<Signed> pass,
+      Wanted wanted,
+      Optional<Integer> partition,
+      String path,
+      long limit)
+      implements Message {
+    /** What the archive sends. */
+    public enum Wanted {
+      LIST,
+      COPY,
+      IMAGE
+    }
+
+    public OpenFiles {
+      Names.require("volume", volume);
+      Objects.requireNonNull(wanted, "wanted");
+      if (!GuestPaths.isNormal(path) || limit < 0)
+        throw new IllegalArgumentException("invalid path or limit");
+    }
+  }
+
+  /**
+   * @param partition the one that contains the path; empty if the reader must first choose one
+   * @param entry what is at the path
+   * @param repaired whether the file system could only be read after a repair
+   */
+  record FilesFound(
+      List<Partition> partitions, Optional<Integer> partition, FileEntry entry, boolean repaired)
+      implements Message {}
+
+  /** Some entries of a directory, or the file itself. */
+  record FilesListed(List<FileEntry> entries) implements Message {}
+
+  /** See {@link io.backstay.files.FileSink#begin}. */
+  record FileBegin(FileEntry entry, int mode) implements Message {}
+
+  /** The payload contains the next bytes of the file. */
+  record FileBytes() implements Message {}
+
+  record FileZeroes(long lengthBytes) implements Message {}
+
+  /** See {@link io.backstay.files.FileSink#startOver}. */
+  record FilesAgain() implements Message {}
+
+  /**
+   * @param problem what is missing from the list or the copy
+   */
+  record FilesEnd(Optional<String> problem) implements Message {}
 
   /** Describes this message in an "unexpected message" error. */
   default String words() {

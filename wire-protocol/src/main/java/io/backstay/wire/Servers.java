@@ -17,6 +17,16 @@ public interface Servers {
    */
   Reply call(String server, Command command) throws IOException, InterruptedException;
 
+  /**
+   * Opens a separate connection for a transfer. The caller must close it.
+   *
+   * @throws UnreachableException if the server cannot be reached
+   */
+  default Channel open(String server) throws RefusedException, IOException, InterruptedException {
+    throw new UnreachableException(
+        "transfers from %s are not supported here".formatted(server), null);
+  }
+
   /** The newest records: from the catalog or, failing that, the last durable copy (rule K1). */
   CatalogView catalog() throws IOException, InterruptedException;
 

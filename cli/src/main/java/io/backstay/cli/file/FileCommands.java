@@ -7,14 +7,12 @@ import io.backstay.cli.point.PointOptions;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.connection.Failure;
+import io.backstay.client.file.Extraction.Copied;
+import io.backstay.client.file.FileClient;
 import io.backstay.client.point.FoundPoint;
-import io.backstay.client.point.ReadPoint;
-import io.backstay.device.Tools;
-import io.backstay.host.file.Extraction;
-import io.backstay.host.file.Extraction.Copied;
-import io.backstay.host.file.FileEntry;
-import io.backstay.host.file.Partition;
-import io.backstay.host.file.PointFiles;
+import io.backstay.files.FileEntry;
+import io.backstay.files.GuestPaths;
+import io.backstay.files.Partition;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import java.io.IOException;
@@ -57,36 +55,18 @@ public final class FileCommands {
         paramLabel = "N",
         description =
             "Search only this partition. Default: the partition that contains the" + " path.")
-    private Integer partition;
+    private Optional<Integer> partition = Optional.empty();
 
     @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
     private String archive;
-  }
 
-  private interface Reading {
-    int read(ChosenPoint point, PointFiles files)
-        throws IOException, InterruptedException, RefusedException;
-  }
-
-  private static int read(Shell shell, Place place, Reading reading)
-      throws IOException, InterruptedException, RefusedException {
-    FoundPoint found = place.point.find(shell, place.volume, place.archive);
-    try (ReadPoint point = shell.client().exports().read(found);
-        PointFiles files = PointFiles.of(new Tools(shell.path()), shell.time(), point.nbdUri())) {
-      return reading.read(found.chosen(), files);
+    FoundPoint find(Shell shell) throws RefusedException, IOException, InterruptedException {
+      return point.find(shell, volume, shell.localGroup().prepareReading(volume, archive));
     }
   }
 
-  /** Accepts paths in the guest's notation: "/etc/fstab", "etc/", "\\Users\\anna". */
-  static String normal(String path) {
-    List<String> names =
-        List.of(path.split(path.contains("/") ? "/" : "\\\\")).stream()
-            .filter(name -> !name.isEmpty() && !name.equals("."))
-            .toList();
-    if (names.contains(".."))
-      throw new IllegalArgumentException("'%s': the path must not contain '..'".formatted(path));
-    return String.join("/", names);
-  }
+  /** More than an archive lists. */
+  private static final int ENTRIES_MAX = 1_000_000;
 
   @Command(
       name = "list",
@@ -123,32 +103,28 @@ public final class FileCommands {
 
     @Override
     public Integer call() throws Exception {
-      String wanted = normal(path);
-      return read(
-          shell,
-          place,
-          (point, files) -> {
-            boolean isChoice =
-                wanted.isEmpty() && place.partition == null && files.readable().size() != 1;
-            Optional<PointFiles.Found> found =
-                isChoice ? Optional.empty() : Optional.of(files.find(wanted, place.partition));
-            Listed listed =
-                new Listed(
-                    place.volume,
-                    point.point().gid(),
-                    point.point().time(),
-                    files.partitions(),
-                    found.map(match -> match.partition().number()),
-                    "/" + wanted,
-                    found.map(PointFiles.Found::entries).orElse(List.of()));
-            shell.output().object(listed, () -> isChoice ? partitions(files) : entries(listed));
-            return 0;
-          });
+      String wanted = GuestPaths.normal(path);
+      FoundPoint point = place.find(shell);
+      FileClient.Listing found =
+          shell.client().files().list(point, place.partition, path, ENTRIES_MAX);
+      Listed listed =
+          new Listed(
+              place.volume,
+              point.gid(),
+              point.chosen().point().time(),
+              found.partitions(),
+              found.partition(),
+              "/" + wanted,
+              found.entries());
+      shell
+          .output()
+          .object(listed, () -> found.partition().isEmpty() ? partitions(listed) : entries(listed));
+      return 0;
     }
 
-    private static String partitions(PointFiles files) {
+    private static String partitions(Listed listed) {
       Table table = new Table("partition", "size", "content", "label");
-      for (Partition one : files.partitions())
+      for (Partition one : listed.partitions())
         table.row(
             one.number(),
             Quantity.bytes(one.sizeBytes()),
@@ -212,38 +188,30 @@ public final class FileCommands {
 
     @Override
     public Integer call() throws Exception {
-      String wanted = normal(path);
-      return read(
-          shell,
-          place,
-          (point, files) -> {
-            PointFiles.Found found = files.find(wanted, place.partition);
-            if (files.wasRepaired(found.partition()))
-              shell
-                  .output()
-                  .say(
-                      "warning: the file system is damaged and had to be repaired before it"
-                          + " could be read; check the copied files");
-            String name =
-                wanted.isEmpty() ? place.volume : wanted.substring(wanted.lastIndexOf('/') + 1);
-            try (Extraction extraction =
-                Extraction.to(files.sandboxUser(), to.toAbsolutePath().normalize(), name)) {
-              Copied copied = extraction.copy(files.reader(found.partition()), found.path());
-              Got got =
-                  new Got(
-                      place.volume,
-                      point.point().gid(),
-                      point.point().time(),
-                      found.partition().number(),
-                      "/" + wanted,
-                      copied.to().toString(),
-                      copied.files(),
-                      copied.bytes(),
-                      copied.problem());
-              shell.output().object(got, () -> text(got, point));
-              return got.problem().isPresent() ? Failure.EXIT_PARTIAL : 0;
-            }
-          });
+      String wanted = GuestPaths.normal(path);
+      FoundPoint point = place.find(shell);
+      FileClient.Got found =
+          shell.client().files().get(point, place.partition, path, to.toAbsolutePath().normalize());
+      if (found.repaired())
+        shell
+            .output()
+            .say(
+                "warning: the file system is damaged and had to be repaired before it"
+                    + " could be read; check the copied files");
+      Copied copied = found.copied();
+      Got got =
+          new Got(
+              place.volume,
+              point.gid(),
+              point.chosen().point().time(),
+              found.partition(),
+              "/" + wanted,
+              copied.to().toString(),
+              copied.files(),
+              copied.bytes(),
+              copied.problem());
+      shell.output().object(got, () -> text(got, point.chosen()));
+      return got.problem().isPresent() ? Failure.EXIT_PARTIAL : 0;
     }
 
     private static String text(Got got, ChosenPoint point) {

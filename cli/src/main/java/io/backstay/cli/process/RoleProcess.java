@@ -1,6 +1,7 @@
 package io.backstay.cli.process;
 
 import io.backstay.archive.ArchiveService;
+import io.backstay.archive.files.FileService;
 import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogKey;
 import io.backstay.catalog.CatalogService;
@@ -10,6 +11,7 @@ import io.backstay.device.LinuxSharedMemories;
 import io.backstay.device.Tools;
 import io.backstay.host.failure.OwnFailures;
 import io.backstay.host.failure.SimulatedFailures;
+import io.backstay.host.file.GuestFileSystems;
 import io.backstay.host.group.CommandLog;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.Layout;
@@ -155,13 +157,26 @@ public final class RoleProcess {
       case PROXY -> new ProxyService(parts(process, directory));
       case ARCHIVE ->
           new ArchiveService(
-              parts(process, directory), LinuxSharedMemories.ofThisMachine(), door(process));
+              parts(process, directory),
+              LinuxSharedMemories.ofThisMachine(),
+              door(process),
+              fileHost());
       case WORKER -> new WorkerService(config, process, commandLog(), time);
       case GATEWAY -> new GatewayService(config, process, time);
       case OPERATOR, CLIENT ->
           throw new IllegalArgumentException(
               "%s: %s is not a server role".formatted(config.name(), config.role().word()));
     };
+  }
+
+  private FileService.Host fileHost() {
+    return new FileService.Host(
+        new GuestFileSystems(tools(), time, Cbor.hash(config.directory()).substring(0, 8)),
+        commandLog());
+  }
+
+  private static Tools tools() {
+    return new Tools(System.getenv().getOrDefault("PATH", ""));
   }
 
   private VolumeDoor door(ServerProcess process) throws IOException {
@@ -182,7 +197,7 @@ public final class RoleProcess {
     Devices all = new LinuxDevices(time);
     Devices files =
         failures.map(injected -> injected.disk(Path.of(config.directory())).over(all)).orElse(all);
-    Tools tools = new Tools(System.getenv().getOrDefault("PATH", ""));
+    Tools tools = tools();
     Devices devices =
         config.role() == Role.STORAGE
             ? new VmDevices(

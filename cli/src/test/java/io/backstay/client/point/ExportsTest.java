@@ -16,7 +16,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointSource;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.Command.OpenExport;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -119,21 +118,5 @@ class ExportsTest {
     assertThatThrownBy(() -> exports.find("log0", "e", archive))
         .asInstanceOf(type(RefusedException.class))
         .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
-  }
-
-  @Test
-  void twoReadersOfOnePointDoNotShareAnExport() throws Exception {
-    var point =
-        new FoundPoint(
-            "log0",
-            new PointSource("a0", Optional.empty(), Optional.empty()),
-            new ChosenPoint(servers.points("log0").get(2), Optional.empty()));
-    try (ReadPoint _ = exports.read(point)) {
-      exports.read(point).close();
-
-      assertThat(exports.list(Optional.empty(), "a0").value())
-          .singleElement()
-          .matches(open -> OpenExport.isLeased(open.name()));
-    }
   }
 }

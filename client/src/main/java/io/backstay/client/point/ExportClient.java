@@ -11,7 +11,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import io.backstay.wire.Reply;
@@ -24,11 +23,9 @@ import java.util.Optional;
 /** Exports: restore points that an archive serves over NBD, without copying them. */
 public final class ExportClient {
   private final Servers servers;
-  private final Time time;
 
   public ExportClient(Connection connection) {
     this.servers = connection.servers();
-    this.time = connection.time();
   }
 
   /**
@@ -95,23 +92,7 @@ public final class ExportClient {
   public Opened open(FoundPoint point, String name, boolean writable)
       throws RefusedException, IOException, InterruptedException {
     String called = name == null ? nameOf(point.volume(), point.gid(), writable) : name;
-    return open(point, new Command.OpenExport(point.volume(), point.gid(), called, writable));
-  }
-
-  /**
-   * Serves a point under a random name, for a single reader. The archive closes the export after a
-   * few minutes without a client.
-   *
-   * @throws RefusedException {@code server-failed} if the archive cannot serve the point
-   */
-  public ReadPoint read(FoundPoint point)
-      throws RefusedException, IOException, InterruptedException {
-    var request = Command.OpenExport.leased(point.volume(), point.gid(), time.random().nextLong());
-    return ReadPoint.of(this, open(point, request));
-  }
-
-  private Opened open(FoundPoint point, Command.OpenExport request)
-      throws RefusedException, IOException, InterruptedException {
+    var request = new Command.OpenExport(point.volume(), point.gid(), called, writable);
     String archive = point.archive();
     ChosenPoint chosen = point.chosen();
     ExportFacts facts = servers.ask(archive, request, Reply.Exports.class).exports().getFirst();

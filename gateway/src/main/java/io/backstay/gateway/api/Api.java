@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 /** All routes of the HTTP API (rule W7). */
 public final class Api {
   public static final List<Route> ROUTES =
-      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL, RunRoutes.ALL)
+      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL, RunRoutes.ALL, FileRoutes.ALL)
           .flatMap(List::stream)
           .toList();
 

@@ -2,11 +2,13 @@ package io.backstay.gateway.survey;
 
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.Connection;
+import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -97,6 +99,11 @@ public final class GatewayConnection implements Connection, Servers {
   @Override
   public Reply call(String server, Command command) throws IOException, InterruptedException {
     return servers.call(server, command);
+  }
+
+  @Override
+  public Channel open(String server) throws RefusedException, IOException, InterruptedException {
+    return servers.open(server);
   }
 
   @Override

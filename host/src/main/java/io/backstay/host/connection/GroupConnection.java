@@ -46,12 +46,21 @@ public final class GroupConnection implements Group.Opening, Closeable {
 
   private final Layout layout;
   private final Time time;
+  private final Optional<String> identity;
   private Optional<NettyNetwork> network = Optional.empty();
   private Optional<GroupDialer> dialer = Optional.empty();
   private Optional<RemoteServers> servers = Optional.empty();
   private Optional<Runs> runs = Optional.empty();
 
   public GroupConnection(Layout layout, Time time) {
+    this(layout, time, Optional.empty());
+  }
+
+  /**
+   * @param identity a server of this host, whose certificate is used instead of the default one
+   */
+  public GroupConnection(Layout layout, Time time, Optional<String> identity) {
+    this.identity = identity;
     this.layout = layout;
     this.time = time;
   }
@@ -99,6 +108,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
   }
 
   private OperatorFiles files(GroupFile group) throws IOException {
+    if (identity.isPresent()) return OperatorFiles.ofServer(layout, identity.get());
     if (group.isOfFirstHost()) return operator();
     return operator().exist()
         ? OperatorFiles.ofAnother(layout)
@@ -179,6 +189,11 @@ public final class GroupConnection implements Group.Opening, Closeable {
     @Override
     public Reply call(String server, Command command) throws IOException, InterruptedException {
       return GroupConnection.this.servers(file).call(server, command);
+    }
+
+    @Override
+    public Channel open(String server) throws RefusedException, IOException, InterruptedException {
+      return GroupConnection.this.servers(file).open(server);
     }
 
     @Override

@@ -12,6 +12,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.Stream;
 
 /**
  * Exposes an NBD export, or parts of it, as local files. nbdfuse provides the files, and nbdkit
@@ -28,24 +32,15 @@ final class MountedExport implements Closeable {
   private final UnprivilegedUser sandboxUser;
   private final String nbdUri;
   private final Path directory;
-  private final List<Process> serving = new ArrayList<>();
-  private final List<Path> mounts = new ArrayList<>();
+  private final List<Process> serving = new CopyOnWriteArrayList<>();
 
-  private MountedExport(
+  MountedExport(
       Tools tools, Time time, UnprivilegedUser sandboxUser, String nbdUri, Path directory) {
     this.tools = tools;
     this.time = time;
     this.sandboxUser = sandboxUser;
     this.nbdUri = nbdUri;
     this.directory = directory;
-  }
-
-  static MountedExport of(Tools tools, Time time, UnprivilegedUser sandboxUser, String nbdUri)
-      throws IOException, RefusedException {
-    tools.require(PACKAGES, "nbdfuse", "nbdkit", "fusermount3", "setpriv");
-    Path directory = Files.createTempDirectory("backstay-files-");
-    sandboxUser.give(directory);
-    return new MountedExport(tools, time, sandboxUser, nbdUri, directory);
   }
 
   Path whole() throws IOException, InterruptedException, RefusedException {
@@ -70,7 +65,7 @@ final class MountedExport implements Closeable {
 
   private Path show(String name, List<String> source)
       throws IOException, InterruptedException, RefusedException {
-    Path mount = Files.createDirectory(directory.resolve(name));
+    Path mount = Files.createTempDirectory(directory, name);
     Path file = mount.resolve("disk");
     // Only this mount modifies the export, so kernel caching is safe.
     List<String> command =
@@ -87,37 +82,64 @@ final class MountedExport implements Closeable {
     command.addAll(source);
     Path errors = directory.resolve(name + ".stderr");
     Process process =
-        new ProcessBuilder(command)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .redirectError(errors.toFile())
-            .start();
+        start(
+            new ProcessBuilder(command)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(errors.toFile()));
     serving.add(process);
-    mounts.add(mount);
     for (int i = 0; !Files.exists(file); i++) {
       if (i == LOOKS_MAX || !process.isAlive())
         throw new RefusedException(
             Refusal.of(RefusalCode.OTHER, "the point cannot be mounted as a file")
                 .attempted("show %s with nbdfuse".formatted(nbdUri))
                 .found(Files.readString(errors).strip())
-                .next("run the command on the archive's host, as a user with access to /dev/fuse"));
+                .next("give the archive's user access to /dev/fuse and fusermount3"));
       time.sleep(LOOK_EVERY);
     }
     return file;
   }
 
-  /** nbdfuse unmounts the file on exit. */
+  /** The kernel signals a child when the thread that started it ends, so that thread must stay. */
+  private Process start(ProcessBuilder builder) throws IOException, InterruptedException {
+    CompletableFuture<Process> started = new CompletableFuture<>();
+    time.forkPlatform(
+        "nbdfuse",
+        () -> {
+          try {
+            Process process = builder.start();
+            started.complete(process);
+            process.waitFor();
+          } catch (IOException | InterruptedException | RuntimeException e) {
+            started.completeExceptionally(e);
+          }
+        });
+    try {
+      return started.get();
+    } catch (ExecutionException e) {
+      throw new IOException("cannot start nbdfuse: " + e.getCause(), e);
+    }
+  }
+
+  /** Kills nbdfuse, which could ignore a gentler signal while its file is open. */
   @Override
   public void close() throws IOException {
     try {
-      for (Process process : serving) process.destroy();
-      for (Process process : serving) process.waitFor();
-      for (Path mount : mounts) {
-        Files.deleteIfExists(mount);
-        Files.deleteIfExists(directory.resolve(mount.getFileName() + ".stderr"));
-      }
-      Files.delete(directory);
+      for (Process process : serving) process.destroyForcibly().waitFor();
+      remove(tools, directory);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Unmounts and deletes everything in the directory, and then the directory itself. */
+  static void remove(Tools tools, Path directory) throws IOException, InterruptedException {
+    try (Stream<Path> all = Files.list(directory)) {
+      for (Path one : all.toList()) {
+        if (!one.toString().endsWith(".stderr"))
+          tools.succeeds("fusermount3", "-uz", one.toString());
+        Files.deleteIfExists(one);
+      }
+    }
+    Files.delete(directory);
   }
 }

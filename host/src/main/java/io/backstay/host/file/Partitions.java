@@ -1,5 +1,6 @@
 package io.backstay.host.file;
 
+import io.backstay.files.Partition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +13,7 @@ import java.util.Optional;
 /** Identifies a disk's partitions and their content, using util-linux tools. */
 record Partitions(UnprivilegedUser sandboxUser, Path disk) {
   private static final int SECTOR_BYTES = 512;
+  private static final int PARTITIONS_MAX = 256;
 
   List<Partition> all() throws IOException, InterruptedException {
     long size = Files.size(disk);
@@ -19,8 +21,9 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
     if (!whole.containsKey("PTTYPE")) return List.of(partition(0, 0, size, whole));
     List<String> lines = new ArrayList<>();
     sandboxUser.run(
-        disk.getParent(),
-        lines::add,
+        line -> {
+          if (lines.size() < PARTITIONS_MAX) lines.add(line);
+        },
         "partx",
         "--raw",
         "--noheadings",
@@ -53,7 +56,6 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
       throws IOException, InterruptedException {
     Map<String, String> found = new HashMap<>();
     sandboxUser.run(
-        disk.getParent(),
         line -> {
           int equals = line.indexOf('=');
           if (equals > 0) found.put(line.substring(0, equals), line.substring(equals + 1));

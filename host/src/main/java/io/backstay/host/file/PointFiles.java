@@ -1,26 +1,30 @@
 package io.backstay.host.file;
 
+import io.backstay.archive.files.FileSystems;
+import io.backstay.archive.files.FileSystems.Found;
 import io.backstay.device.Tools;
+import io.backstay.files.FileEntry;
+import io.backstay.files.FileSink;
+import io.backstay.files.Partition;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.seam.Time;
-import java.io.Closeable;
+import io.backstay.seam.Guard;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /** The file systems of a point that is served over NBD. */
-public final class PointFiles implements Closeable {
+final class PointFiles implements FileSystems.Disk {
   /** Linux's limit on symbolic links in one path; it prevents endless loops. */
   private static final int LINKS_MAX = 40;
 
@@ -29,7 +33,11 @@ public final class PointFiles implements Closeable {
   private final MountedExport shown;
   private final Path disk;
   private final List<Partition> partitions;
-  private final Set<Partition> repaired = new HashSet<>();
+  private final Set<Partition> repaired = ConcurrentHashMap.newKeySet();
+
+  /** Held while a reader is prepared, which may write to the file system. */
+  private final Guard lock = new Guard();
+
   private final Map<Partition, Path> parts = new HashMap<>();
   private final Map<Partition, FileSystemReader> readers = new HashMap<>();
 
@@ -46,32 +54,25 @@ public final class PointFiles implements Closeable {
     this.partitions = partitions;
   }
 
-  public static PointFiles of(Tools tools, Time time, String nbdUri)
+  static PointFiles of(Tools tools, UnprivilegedUser sandboxUser, MountedExport shown)
       throws IOException, InterruptedException, RefusedException {
-    UnprivilegedUser sandboxUser = UnprivilegedUser.of(tools);
-    MountedExport shown = MountedExport.of(tools, time, sandboxUser, nbdUri);
+
     try {
       Path disk = shown.whole();
       List<Partition> partitions = new Partitions(sandboxUser, disk).all();
       return new PointFiles(tools, sandboxUser, shown, disk, partitions);
-    } catch (IOException | InterruptedException | RefusedException e) {
+    } catch (IOException | InterruptedException | RefusedException | RuntimeException e) {
       shown.close();
       throw e;
     }
   }
 
-  /**
-   * A path in one of the file systems.
-   *
-   * @param path the path with symbolic links in its directories resolved
-   * @param entries the directory's entries, or the file itself
-   */
-  public record Found(Partition partition, String path, List<FileEntry> entries) {}
-
+  @Override
   public List<Partition> partitions() {
     return partitions;
   }
 
+  @Override
   public List<Partition> readable() {
     return partitions.stream()
         .filter(partition ->
@@ -82,12 +83,7 @@ public final class PointFiles implements Closeable {
         .toList();
   }
 
-  /**
-   * Searches all file systems, because a guest's paths do not identify their partition.
-   *
-   * @param wanted partition number; null if none was specified
-   * @throws RefusedException unless exactly one file system contains the path
-   */
+  @Override
   public Found find(String path, Integer wanted)
       throws IOException, InterruptedException, RefusedException {
     List<Found> found = new ArrayList<>();
@@ -153,7 +149,7 @@ public final class PointFiles implements Closeable {
     if (entries.isPresent()) return Optional.of(new Found(partition, path, entries.get()));
     Deque<String> ahead = new ArrayDeque<>(List.of(path.split("/")));
     List<String> passed = new ArrayList<>();
-    for (int links = 0; links <= LINKS_MAX; ) {
+    for (int links = 0; links <= LINKS_MAX && !ahead.isEmpty(); ) {
       String name = ahead.removeFirst();
       if (name.isEmpty() || name.equals(".")) continue;
       if (name.equals("..")) {
@@ -185,11 +181,12 @@ public final class PointFiles implements Closeable {
     FileSystemReader reader = reader(partition);
     try {
       return reader.list(path);
-    } catch (IOException e) {
+    } catch (SevenZip.UnreadableException e) {
       if (!isExt(partition)) throw e;
-      Path file = file(partition);
-      sandboxUser.run(file.getParent(), _ -> {}, "e2fsck", "-f", "-y", file.toString());
-      repaired.add(partition);
+      try (var _ = lock.holdInterruptibly()) {
+        if (repaired.add(partition))
+          sandboxUser.run(_ -> {}, "e2fsck", "-f", "-y", file(partition).toString());
+      }
       return reader.list(path);
     }
   }
@@ -208,7 +205,20 @@ public final class PointFiles implements Closeable {
         .collect(Collectors.joining(", "));
   }
 
-  public FileSystemReader reader(Partition partition)
+  @Override
+  public Optional<String> copy(Partition partition, String path, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    return reader(partition).copy(path, sink);
+  }
+
+  private FileSystemReader reader(Partition partition)
+      throws IOException, InterruptedException, RefusedException {
+    try (var _ = lock.holdInterruptibly()) {
+      return prepare(partition);
+    }
+  }
+
+  private FileSystemReader prepare(Partition partition)
       throws IOException, InterruptedException, RefusedException {
     FileSystemReader known = readers.get(partition);
     if (known != null) return known;
@@ -243,21 +253,17 @@ public final class PointFiles implements Closeable {
    */
   private void replayJournal(Path file) throws IOException, InterruptedException, RefusedException {
     tools.require("e2fsprogs", "e2fsck");
-    sandboxUser.run(
-        file.getParent(), _ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
+    sandboxUser.run(_ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
   }
 
-  /** Whether the file system could only be read after a repair, which may have dropped files. */
+  @Override
   public boolean wasRepaired(Partition partition) {
     return repaired.contains(partition);
   }
 
-  public UnprivilegedUser sandboxUser() {
-    return sandboxUser;
-  }
-
   @Override
   public void close() throws IOException {
+    sandboxUser.killAll();
     shown.close();
   }
 }

@@ -1,10 +1,16 @@
 package io.backstay.host.file;
 
-import io.backstay.host.file.FileEntry.Kind;
-import io.backstay.model.Names;
+import io.backstay.files.FileEntry;
+import io.backstay.files.FileEntry.Kind;
+import io.backstay.files.FileSink;
+import io.backstay.files.GuestPaths;
+import io.backstay.model.RefusedException;
+import java.io.Closeable;
+import java.io.EOFException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.LocalDateTime;
@@ -15,7 +21,6 @@ import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoField;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -46,135 +51,203 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   /** The names that 7-Zip uses for the file system's own journal and tables. */
   private static final Set<String> OWN = Set.of("[SYS]", "[SYSTEM]");
 
-  @Override
-  public Optional<List<FileEntry>> list(String path) throws IOException, InterruptedException {
-    Listing listing = listing(path);
-    return listing.found ? Optional.of(listing.entries) : Optional.empty();
-  }
+  private static final int COPY_BYTES = 1 << 18;
 
-  private Listing listing(String path) throws IOException, InterruptedException {
-    Listing listing = new Listing(path);
-    List<String> command = new ArrayList<>(List.of("l", "-slt", "-spd", "--", disk.toString()));
-    if (!path.isEmpty()) command.add(path);
-    UnprivilegedUser.Ended ended =
-        sandboxUser.run(disk.getParent(), listing::line, program, command.toArray(String[]::new));
-    if (!listing.began)
-      throw new IOException("7-Zip cannot read the file system: " + ended.reason());
-    return listing;
+  /** 7-Zip does not recognise the file system. */
+  static final class UnreadableException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    UnreadableException(String reason) {
+      super("7-Zip cannot read the file system: " + reason);
+    }
   }
 
   @Override
-  public Optional<String> extract(String path, Path into) throws IOException, InterruptedException {
-    // 7-Zip refuses links that point through other links, so this method creates the links itself.
-    // Creating them last also prevents files from being written through a link.
-    Listing listing = listing(path);
-    String links = listing.links.isEmpty() ? "-snld" : "-snl-";
-    List<String> command = new ArrayList<>(List.of("x", "-y", "-bd", "-bso0", "-spd", links));
-    for (String own : OWN) command.add("-x!" + own);
-    command.addAll(List.of("--", disk.toString()));
-    if (!path.isEmpty()) command.add(path);
-    UnprivilegedUser.Ended ended =
-        sandboxUser.run(into, _ -> {}, program, command.toArray(String[]::new));
-    Path root = into.toRealPath();
-    asTheyWere(root);
-    List<String> problems =
-        new ArrayList<>(ended.exit() == 0 ? List.of() : List.of(ended.reason()));
-    for (String special : listing.special) {
-      Optional<Path> placeholder = inside(root, special);
-      if (placeholder.isPresent()) Files.deleteIfExists(placeholder.get());
-    }
-    for (Map.Entry<String, String> link : listing.links.entrySet()) {
-      Optional<Path> place = inside(root, link.getKey());
-      if (place.isEmpty()) problems.add("the link /%s was not created".formatted(link.getKey()));
-      else {
-        Files.deleteIfExists(place.get());
-        Files.createSymbolicLink(place.get(), Path.of(link.getValue()));
+  public Optional<List<FileEntry>> list(String path) throws IOException, InterruptedException {
+    List<FileEntry> entries = new ArrayList<>();
+    boolean found = path.isEmpty();
+    long characters = 0;
+    try (Listing listing = new Listing(start(List.of("l", "-slt"), path, List.of()))) {
+      for (Optional<Item> item; (item = listing.next()).isPresent(); ) {
+        FileEntry entry = item.get().entry();
+        Optional<String> below = relative(entry.path(), path);
+        found |= below.isPresent();
+        if (below.isEmpty() || below.get().contains("/")) continue;
+        if (below.get().isEmpty() && entry.kind() == Kind.DIRECTORY) continue;
+        entries.add(entry);
+        characters += entry.path().length() + entry.link().orElse("").length();
+        if (entries.size() > ENTRIES_MAX || characters > CHARACTERS_MAX)
+          throw FileSystemReader.tooManyEntries();
       }
     }
-    return problems.isEmpty() ? Optional.empty() : Optional.of(Names.some(problems));
+    return found ? Optional.of(entries) : Optional.empty();
   }
 
-  /** An entry's path in the copy, including its parents; empty if it would be outside the copy. */
-  private static Optional<Path> inside(Path root, String entry) throws IOException {
-    Path at = root;
-    for (String name : entry.split("/")) {
-      if (name.isEmpty() || name.equals("..") || name.equals(".")) return Optional.empty();
-      if (!Files.exists(at, LinkOption.NOFOLLOW_LINKS)) Files.createDirectory(at);
-      if (!Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS)) return Optional.empty();
-      at = at.resolve(name);
+  /** The entry's path relative to {@code top}; empty if it is elsewhere. */
+  private static Optional<String> relative(String entry, String top) {
+    if (entry.equals(top)) return Optional.of("");
+    String prefix = top.isEmpty() ? "" : top + "/";
+    return entry.startsWith(prefix)
+        ? Optional.of(entry.substring(prefix.length()))
+        : Optional.empty();
+  }
+
+  /** Starts 7-Zip without wildcards, and without the alternate streams of NTFS. */
+  private UnprivilegedUser.Program start(List<String> action, String path, List<String> without)
+      throws IOException {
+    List<String> arguments = new ArrayList<>(action);
+    arguments.addAll(List.of("-spd", "-sns-"));
+    Stream.concat(OWN.stream(), without.stream()).forEach(name -> arguments.add("-x!" + name));
+    arguments.addAll(List.of("--", disk.toString()));
+    if (!path.isEmpty()) arguments.add(path);
+    return sandboxUser.start(program, arguments);
+  }
+
+  /**
+   * One 7-Zip lists the files, and another prints their contents in the same order, with nothing in
+   * between. A damaged file can be shorter than listed, which shifts all later files. The total
+   * reveals that, and the copy then starts over without the files that 7-Zip complained about.
+   */
+  @Override
+  public Optional<String> copy(String path, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    Attempt first = attempt(path, List.of(), sink);
+    if (first.isAligned()) return first.problem();
+    List<String> damaged =
+        first
+            .ended()
+            .errors()
+            .lines()
+            .filter(line -> line.startsWith("ERROR: ") && line.contains(" : "))
+            .map(line -> line.substring(line.indexOf(" : ") + 3))
+            .toList();
+    if (!damaged.isEmpty()) {
+      sink.startOver();
+      if (attempt(path, damaged, sink).isAligned()) return Optional.of(first.ended().reason());
     }
-    return Optional.of(at);
+    throw new IOException(
+        "7-Zip could not read all of /%s: %s".formatted(path, first.ended().reason()));
   }
 
-  /** Removes the output directory prefix that 7-Zip adds to the targets of absolute links. */
-  private static void asTheyWere(Path into) throws IOException {
-    try (Stream<Path> all = Files.walk(into)) {
-      for (Path link : all.filter(Files::isSymbolicLink).toList()) {
-        Path to = Files.readSymbolicLink(link);
-        if (!to.startsWith(into)) continue;
-        Files.delete(link);
-        Files.createSymbolicLink(link, Path.of("/").resolve(into.relativize(to)));
+  /**
+   * @param isAligned whether the contents had exactly the listed size
+   * @param skipped an entry that was not copied because of its name
+   */
+  private record Attempt(
+      boolean isAligned, UnprivilegedUser.Ended ended, Optional<String> skipped) {
+    Optional<String> problem() {
+      if (ended.exit() != 0) return Optional.of(ended.reason());
+      return skipped.map("'%s' has an invalid name"::formatted);
+    }
+  }
+
+  private Attempt attempt(String path, List<String> without, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    try (Listing listing = new Listing(start(List.of("l", "-slt"), path, without));
+        UnprivilegedUser.Program contents = start(List.of("x", "-so"), path, without)) {
+      InputStream in = contents.output();
+      byte[] buffer = new byte[COPY_BYTES];
+      Optional<String> skipped = Optional.empty();
+      try {
+        for (Optional<Item> next; (next = listing.next()).isPresent(); ) {
+          Item item = next.get();
+          Optional<String> below = relative(item.entry().path(), path).filter(GuestPaths::isNormal);
+          if (below.isEmpty()) skipped = Optional.of(item.entry().path());
+          if (below.isEmpty() || item.isSpecial()) in.skipNBytes(item.contentBytes());
+          else send(item, below.get(), in, buffer, sink);
+        }
+      } catch (EOFException e) {
+        return new Attempt(false, contents.await(), skipped);
       }
+      boolean isAligned = in.transferTo(OutputStream.nullOutputStream()) == 0;
+      return new Attempt(isAligned, contents.await(), skipped);
+    }
+  }
+
+  private static void send(Item item, String path, InputStream in, byte[] buffer, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    sink.begin(item.entry().at(path), item.permissions());
+    if (item.entry().kind() != Kind.FILE) {
+      in.skipNBytes(item.contentBytes());
+      return;
+    }
+    for (long left = item.contentBytes(); left > 0; ) {
+      int read = in.readNBytes(buffer, 0, (int) Math.min(left, buffer.length));
+      if (read == 0) throw new EOFException();
+      sink.bytes(ByteBuffer.wrap(buffer, 0, read));
+      left -= read;
+    }
+  }
+
+  /**
+   * @param mode such as "-rw-r--r--"; empty if the file system has none
+   */
+  private record Item(FileEntry entry, String mode) {
+    /** Devices, pipes and sockets. */
+    boolean isSpecial() {
+      return !mode.isEmpty() && "bcps".indexOf(mode.charAt(0)) >= 0;
+    }
+
+    long contentBytes() {
+      return entry.kind() == Kind.DIRECTORY ? 0 : entry.sizeBytes();
+    }
+
+    int permissions() {
+      if (mode.length() != 10) return entry.kind() == Kind.DIRECTORY ? 0755 : 0644;
+      return mode.chars()
+          .skip(1)
+          .reduce(0, (bits, c) -> bits << 1 | ("-ST".indexOf(c) < 0 ? 1 : 0));
     }
   }
 
   /** Parses the output of {@code 7zz l -slt}, which lists a directory recursively. */
-  private static final class Listing {
-    private final String path;
-    private final String below;
-    private final Map<String, String> fields = new HashMap<>();
-    private final List<FileEntry> entries = new ArrayList<>();
+  private static final class Listing implements Closeable {
+    private static final Set<String> FIELDS =
+        Set.of("Path", "Folder", "Size", "Modified", "Mode", "Symbolic Link");
 
-    private final Map<String, String> links = new LinkedHashMap<>();
-
-    /** Devices, pipes and sockets at any depth. 7-Zip would extract them as empty files. */
-    private final List<String> special = new ArrayList<>();
-
+    private final UnprivilegedUser.Program program;
     private boolean began;
-    private boolean found;
 
-    Listing(String path) {
-      this.path = path;
-      this.below = path.isEmpty() ? "" : path + "/";
-      this.found = path.isEmpty();
+    Listing(UnprivilegedUser.Program program) {
+      this.program = program;
     }
 
-    void line(String line) {
-      if (!began) {
-        began = line.equals(BEGIN);
-        return;
+    Optional<Item> next() throws IOException, InterruptedException {
+      Map<String, String> fields = new HashMap<>();
+      for (Optional<String> next; (next = program.line()).isPresent(); ) {
+        String line = next.get();
+        int equals = line.indexOf(" = ");
+        if (!began) began = line.equals(BEGIN);
+        else if (line.isEmpty() && fields.containsKey("Path")) return Optional.of(item(fields));
+        else if (equals > 0 && FIELDS.contains(line.substring(0, equals)))
+          fields.put(line.substring(0, equals), line.substring(equals + 3));
       }
-      int equals = line.indexOf(" = ");
-      if (equals > 0) {
-        fields.put(line.substring(0, equals), line.substring(equals + 3));
-      } else if (line.isEmpty() && !fields.isEmpty()) {
-        add(fields.getOrDefault("Path", ""));
-        fields.clear();
-      }
+      UnprivilegedUser.Ended ended = program.await();
+      if (ended.exit() > 128) throw new IOException("7-Zip was killed: " + ended.reason());
+      if (!began) throw new UnreadableException(ended.reason());
+      return Optional.empty();
     }
 
-    private void add(String entry) {
-      boolean isItself = entry.equals(path);
-      found |= isItself || entry.startsWith(below);
+    private static Item item(Map<String, String> fields) {
       Optional<String> link =
           Optional.ofNullable(fields.get("Symbolic Link")).filter(to -> !to.isEmpty());
-      boolean isDirectory = link.isEmpty() && "+".equals(fields.get("Folder"));
-      boolean isListed =
-          isItself
-              ? !isDirectory
-              : entry.startsWith(below) && entry.indexOf('/', below.length()) < 0;
-      if (isItself || entry.startsWith(below)) {
-        link.ifPresent(to -> links.put(entry, to));
-        if (fields.getOrDefault("Mode", "").matches("[bcps].*")) special.add(entry);
-      }
-      if (!isListed || OWN.contains(entry)) return;
-      entries.add(
+      Kind kind =
+          link.isPresent()
+              ? Kind.LINK
+              : "+".equals(fields.get("Folder")) ? Kind.DIRECTORY : Kind.FILE;
+      return new Item(
           new FileEntry(
-              entry,
-              isDirectory ? Kind.DIRECTORY : link.isPresent() ? Kind.LINK : Kind.FILE,
+              fields.get("Path"),
+              kind,
               size(fields.getOrDefault("Size", "")),
               time(fields.getOrDefault("Modified", "")),
-              link));
+              link),
+          fields.getOrDefault("Mode", ""));
+    }
+
+    @Override
+    public void close() throws IOException {
+      program.close();
     }
 
     private static long size(String text) {

@@ -1,110 +1,189 @@
 package io.backstay.host.file;
 
 import io.backstay.device.Tools;
+import io.backstay.files.GuestPaths;
+import java.io.Closeable;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 
 /**
- * Runs the programs that read guest file systems. A malicious guest can craft a file system that
- * exploits these programs, so they run under a user id that owns nothing on this host. Only root
- * can switch users; for anyone else, the programs run as the calling user.
+ * Runs the programs that read one point's file systems. A malicious guest can craft a file system
+ * that exploits these programs, so they run under a user id that owns nothing on this host and that
+ * differs for each open point. Only root can switch users; for anyone else, the programs run as the
+ * calling user. A program is killed when the thread that started it ends.
  */
 final class UnprivilegedUser {
   /** Start of the id range that systemd also uses for dynamic users. */
   private static final int FIRST_ID = 61184;
 
   private static final int IDS = 4336;
+  private static final int LINE_BYTES_MAX = 1 << 16;
+  private static final int ERROR_BYTES_MAX = 1 << 16;
+  private static final int REASON_CHARACTERS_MAX = 1000;
+
+  /** Decodes octal escapes. Java cannot pass arbitrary bytes, and in the C locale only ASCII. */
+  private static final String UNESCAPE =
+      "for a do shift; set -- \"$@\" \"$(printf %b \"$a\")\"; done; exec \"$@\"";
 
   private final Tools tools;
+  private final Path directory;
   private final Optional<Integer> id;
+  private final Set<Process> running = ConcurrentHashMap.newKeySet();
 
-  private UnprivilegedUser(Tools tools, Optional<Integer> id) {
+  private UnprivilegedUser(Tools tools, Path directory, Optional<Integer> id) {
     this.tools = tools;
+    this.directory = directory;
     this.id = id;
   }
 
-  static UnprivilegedUser of(Tools tools) {
-    boolean isRoot = System.getProperty("user.name").equals("root");
-    int id = FIRST_ID + (int) (ProcessHandle.current().pid() % IDS);
-    return new UnprivilegedUser(tools, isRoot ? Optional.of(id) : Optional.empty());
+  /**
+   * @param directory an owner-only directory, which the programs may then enter but not change
+   * @param number selects the user id
+   */
+  static UnprivilegedUser of(Tools tools, Path directory, long number) throws IOException {
+    if (!System.getProperty("user.name").equals("root"))
+      return new UnprivilegedUser(tools, directory, Optional.empty());
+    int id = FIRST_ID + (int) (number % IDS);
+    Files.setAttribute(directory, "unix:gid", id);
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x---"));
+    return new UnprivilegedUser(tools, directory, Optional.of(id));
   }
 
   boolean isAnotherUser() {
     return id.isPresent();
   }
 
-  /** Gives the sandboxed programs access to this owner-only directory. */
-  void give(Path directory) throws IOException {
-    if (id.isPresent()) own(directory, id.get());
-  }
-
-  /** Transfers ownership of everything in the directory to the user who ran this command. */
-  void takeBack(Path tree) throws IOException {
-    if (id.isEmpty()) return;
-    try (Stream<Path> all = Files.walk(tree)) {
-      for (Path path : (Iterable<Path>) all::iterator) own(path, 0);
-    }
-  }
-
-  private static void own(Path path, int user) throws IOException {
-    Files.setAttribute(path, "unix:uid", user, LinkOption.NOFOLLOW_LINKS);
-    Files.setAttribute(path, "unix:gid", user, LinkOption.NOFOLLOW_LINKS);
-  }
-
   record Ended(int exit, String errors) {
-
     String reason() {
-      List<String> lines = errors.lines().map(String::strip).filter(l -> !l.isEmpty()).toList();
-      return lines.isEmpty() ? "exit code " + exit : String.join("; ", lines);
+      String all =
+          errors
+              .lines()
+              .map(String::strip)
+              .filter(line -> !line.isEmpty())
+              .collect(Collectors.joining("; "));
+      return all.isEmpty()
+          ? "exit code " + exit
+          : all.substring(0, Math.min(all.length(), REASON_CHARACTERS_MAX));
     }
+  }
+
+  interface Lines {
+    void accept(String line) throws IOException;
   }
 
   /**
    * Runs a program to completion.
    *
-   * @param directory its working directory, where it may write
    * @param lines receives each line that it prints to stdout
    */
-  Ended run(Path directory, Consumer<String> lines, String program, String... arguments)
+  Ended run(Lines lines, String program, String... arguments)
       throws IOException, InterruptedException {
-    List<String> command = new ArrayList<>();
+    try (Program started = start(program, List.of(arguments))) {
+      for (Optional<String> line; (line = started.line()).isPresent(); ) lines.accept(line.get());
+      return started.await();
+    }
+  }
+
+  Program start(String program, List<String> arguments) throws IOException {
+    List<String> command =
+        new ArrayList<>(List.of(tools.path("setpriv"), "--no-new-privs", "--pdeathsig=KILL"));
     id.ifPresent(user ->
         command.addAll(
             List.of(
-                tools.path("setpriv"),
                 "--reuid=" + user,
                 "--regid=" + user,
                 "--clear-groups",
-                "--no-new-privs",
                 "--inh-caps=-all",
                 "--bounding-set=-all")));
+    boolean isAscii = arguments.stream().flatMapToInt(String::chars).allMatch(c -> c < 0x80);
+    if (!isAscii) command.addAll(List.of("/bin/sh", "-c", UNESCAPE, "sh"));
     command.add(tools.path(program));
-    command.addAll(List.of(arguments));
-    Path errors = Files.createTempFile("backstay-", ".stderr");
-    try {
-      ProcessBuilder builder =
-          new ProcessBuilder(command).directory(directory.toFile()).redirectError(errors.toFile());
-      builder.environment().put("TZ", "UTC");
-      builder.environment().put("LC_ALL", "C.UTF-8");
-      Process process = builder.start();
-      process.getOutputStream().close();
-      try (var reader = process.inputReader(StandardCharsets.UTF_8)) {
-        for (String line = reader.readLine(); line != null; line = reader.readLine())
-          lines.accept(line);
-      } finally {
-        process.destroy(); // The process has already exited, unless reading failed.
+    for (String argument : arguments) command.add(isAscii ? argument : escaped(argument));
+    Path errors = Files.createTempFile(directory, "", ".stderr");
+    ProcessBuilder builder =
+        new ProcessBuilder(command).directory(directory.toFile()).redirectError(errors.toFile());
+    builder.environment().clear();
+    builder.environment().put("TZ", "UTC");
+    builder.environment().put("LC_ALL", "C.UTF-8");
+    builder.environment().put("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+    Process process = builder.start();
+    running.add(process);
+    process.getOutputStream().close();
+    return new Program(process, errors);
+  }
+
+  private static String escaped(String argument) {
+    StringBuilder text = new StringBuilder();
+    for (byte b : GuestPaths.encode(argument)) text.append("\\0%03o".formatted(b & 0xff));
+    return text.toString();
+  }
+
+  void killAll() {
+    running.forEach(Process::destroyForcibly);
+  }
+
+  /** A running program. Closing it kills it. */
+  final class Program implements Closeable {
+    private final Process process;
+    private final Path errors;
+    private final byte[] buffer = new byte[LINE_BYTES_MAX];
+    private int from;
+    private int to;
+
+    private Program(Process process, Path errors) {
+      this.process = process;
+      this.errors = errors;
+    }
+
+    /** Its stdout. Use either this or {@link #line}. */
+    InputStream output() {
+      return process.getInputStream();
+    }
+
+    /**
+     * The next line; empty at the end. A carriage return does not end a line, because names can
+     * contain one.
+     */
+    Optional<String> line() throws IOException {
+      for (int at = from; ; at++) {
+        if (at == to) {
+          System.arraycopy(buffer, from, buffer, 0, to - from);
+          at -= from;
+          from = 0;
+          if (at == buffer.length) throw new IOException("a name in the file system is too long");
+          int read = output().read(buffer, at, buffer.length - at);
+          to = at + Math.max(0, read);
+          if (read < 0) return Optional.empty();
+        }
+        if (buffer[at] != '\n') continue;
+        byte[] line = Arrays.copyOfRange(buffer, from, at);
+        from = at + 1;
+        return Optional.of(GuestPaths.decode(line));
       }
-      return new Ended(process.waitFor(), Files.readString(errors, StandardCharsets.ISO_8859_1));
-    } finally {
-      Files.delete(errors);
+    }
+
+    Ended await() throws IOException, InterruptedException {
+      int exit = process.waitFor();
+      try (InputStream printed = Files.newInputStream(errors)) {
+        return new Ended(exit, GuestPaths.decode(printed.readNBytes(ERROR_BYTES_MAX)));
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      process.destroyForcibly();
+      running.remove(process);
+      Files.deleteIfExists(errors);
     }
   }
 }

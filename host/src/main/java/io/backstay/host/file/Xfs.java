@@ -1,28 +1,25 @@
 package io.backstay.host.file;
 
-import io.backstay.host.file.FileEntry.Kind;
+import io.backstay.files.FileEntry;
+import io.backstay.files.FileEntry.Kind;
+import io.backstay.files.FileSink;
+import io.backstay.files.GuestPaths;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileTime;
-import java.nio.file.attribute.PosixFilePermission;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -31,6 +28,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Gatherers;
 
 /**
  * Reads files from XFS. {@code xfs_db} prints the metadata, and this class reads the data from the
@@ -48,7 +46,8 @@ final class Xfs implements FileSystemReader {
 
   /** Matches "12 262273 regular 0x6e7d30e4 5 fstab (good)". */
   private static final Pattern ENTRY =
-      Pattern.compile("\\d+\\s+(\\d+)\\s+(\\w+)\\s+0x[0-9a-f]+\\s+(\\d+) (.*) \\(\\w+\\)");
+      Pattern.compile(
+          "\\d+\\s+(\\d+)\\s+(\\w+)\\s+0x[0-9a-f]+\\s+(\\d+) (.*) \\(\\w+\\)", Pattern.DOTALL);
 
   /** Matches "data offset 0 startblock 32778 (1/10) count 1 flag 0". */
   private static final Pattern EXTENT =
@@ -80,7 +79,6 @@ final class Xfs implements FileSystemReader {
     AtomicLong changes = new AtomicLong();
     UnprivilegedUser.Ended ended =
         sandboxUser.run(
-            disk.getParent(),
             line -> {
               if (LOG_ITEM.matcher(line).lookingAt()) changes.incrementAndGet();
               if (LOGGED_SUPERBLOCK.matcher(line).find()) changes.decrementAndGet();
@@ -126,14 +124,9 @@ final class Xfs implements FileSystemReader {
           .map(quoted -> quoted.replaceAll("^\"|\"$", ""));
     }
 
-    Set<PosixFilePermission> permissions() {
+    int permissions() {
       String octal = fields.getOrDefault("core.mode", "0");
-      int mode = octal.matches("[0-7]{1,7}") ? Integer.parseInt(octal, 8) : 0;
-      Set<PosixFilePermission> permissions = EnumSet.noneOf(PosixFilePermission.class);
-      PosixFilePermission[] all = PosixFilePermission.values();
-      for (int i = 0; i < all.length; i++)
-        if ((mode >> (all.length - 1 - i) & 1) == 1) permissions.add(all[i]);
-      return permissions;
+      return octal.matches("[0-7]{1,7}") ? Integer.parseInt(octal, 8) & 0777 : 0;
     }
   }
 
@@ -145,8 +138,17 @@ final class Xfs implements FileSystemReader {
     for (String command : commands) arguments.addAll(List.of("-c", command));
     arguments.add(disk.toString());
     List<String> lines = new ArrayList<>();
+    AtomicLong characters = new AtomicLong();
     UnprivilegedUser.Ended ended =
-        sandboxUser.run(disk.getParent(), lines::add, "xfs_db", arguments.toArray(String[]::new));
+        sandboxUser.run(
+            line -> {
+              if (lines.size() > 2 * ENTRIES_MAX
+                  || characters.addAndGet(line.length()) > 2L * CHARACTERS_MAX)
+                throw FileSystemReader.tooManyEntries();
+              lines.add(line);
+            },
+            "xfs_db",
+            arguments.toArray(String[]::new));
     if (lines.isEmpty()) throw new IOException("xfs_db reads nothing: " + ended.reason());
     return lines;
   }
@@ -168,7 +170,7 @@ final class Xfs implements FileSystemReader {
 
   /**
    * @param skipped called for each entry that cannot be parsed reliably: its type is missing, or
-   *     its name is not UTF-8 or contains a line break
+   *     its name contains a line break
    */
   private List<Named> directory(long inode, Runnable skipped)
       throws IOException, InterruptedException {
@@ -177,8 +179,7 @@ final class Xfs implements FileSystemReader {
       Matcher entry = ENTRY.matcher(line.strip());
       boolean isExact =
           entry.matches()
-              && entry.group(4).getBytes(StandardCharsets.UTF_8).length
-                  == Integer.parseInt(entry.group(3))
+              && GuestPaths.encode(entry.group(4)).length == Integer.parseInt(entry.group(3))
               && !entry.group(2).equals("unknown");
       if (!isExact) {
         if (line.matches("\\d+\\s+\\d+\\s.*")) skipped.run();
@@ -193,7 +194,7 @@ final class Xfs implements FileSystemReader {
             default -> Optional.empty();
           };
       // A guest can put any name in a directory, even one that would escape the target directory.
-      boolean isName = !name.isEmpty() && !name.contains("/") && !Set.of(".", "..").contains(name);
+      boolean isName = !name.isEmpty() && !name.contains("/") && GuestPaths.isNormal(name);
       if (kind.isPresent() && isName)
         entries.add(new Named(name, Long.parseLong(entry.group(1)), kind.get()));
     }
@@ -202,32 +203,30 @@ final class Xfs implements FileSystemReader {
 
   private List<Inode> inodes(List<Named> entries) throws IOException, InterruptedException {
     List<Inode> found = new ArrayList<>();
-    for (int from = 0; from < entries.size(); from += FILES_AT_ONCE) {
-      List<String> commands = new ArrayList<>();
-      for (Named entry : entries.subList(from, Math.min(entries.size(), from + FILES_AT_ONCE))) {
-        commands.add("echo ==");
-        commands.add("inode " + entry.inode());
-        commands.add("p core.size core.mode core.mtime.sec");
-        if (entry.kind() == Kind.FILE) commands.add("bmap");
-        if (entry.kind() == Kind.LINK) commands.add("p u3.symlink");
-      }
-      for (String line : ask(commands)) {
-        if (line.strip().equals("==")) found.add(new Inode(new HashMap<>(), new ArrayList<>()));
-        else if (!found.isEmpty()) {
-          field(line, found.getLast().fields());
-          Matcher extent = EXTENT.matcher(line.strip());
-          if (extent.matches())
-            found
-                .getLast()
-                .extents()
-                .add(
-                    new Extent(
-                        Long.parseLong(extent.group(1)),
-                        Long.parseLong(extent.group(2)),
-                        Long.parseLong(extent.group(3)),
-                        Long.parseLong(extent.group(4)),
-                        !extent.group(5).equals("0")));
-        }
+    List<String> commands = new ArrayList<>();
+    for (Named entry : entries) {
+      commands.add("echo ==");
+      commands.add("inode " + entry.inode());
+      commands.add("p core.size core.mode core.mtime.sec");
+      if (entry.kind() == Kind.FILE) commands.add("bmap");
+      if (entry.kind() == Kind.LINK) commands.add("p u3.symlink");
+    }
+    for (String line : ask(commands)) {
+      if (line.strip().equals("==")) found.add(new Inode(new HashMap<>(), new ArrayList<>()));
+      else if (!found.isEmpty()) {
+        field(line, found.getLast().fields());
+        Matcher extent = EXTENT.matcher(line.strip());
+        if (extent.matches())
+          found
+              .getLast()
+              .extents()
+              .add(
+                  new Extent(
+                      Long.parseLong(extent.group(1)),
+                      Long.parseLong(extent.group(2)),
+                      Long.parseLong(extent.group(3)),
+                      Long.parseLong(extent.group(4)),
+                      !extent.group(5).equals("0")));
       }
     }
     if (found.size() != entries.size())
@@ -254,117 +253,133 @@ final class Xfs implements FileSystemReader {
     if (found.isEmpty()) return Optional.empty();
     boolean isDirectory = found.get().kind() == Kind.DIRECTORY;
     List<Named> names = isDirectory ? directory(found.get().inode()) : List.of(found.get());
-    List<Inode> inodes = inodes(names);
     String above = isDirectory ? path : path.substring(0, Math.max(0, path.lastIndexOf('/')));
     List<FileEntry> entries = new ArrayList<>();
-    for (int i = 0; i < names.size(); i++)
-      entries.add(
-          new FileEntry(
-              (above.isEmpty() ? "" : above + "/") + names.get(i).name(),
-              names.get(i).kind(),
-              inodes.get(i).number("core.size"),
-              inodes.get(i).modified(),
-              inodes.get(i).link()));
+    for (List<Named> some : batches(names)) {
+      List<Inode> inodes = inodes(some);
+      for (int i = 0; i < some.size(); i++)
+        entries.add(entry(below(above, some.get(i).name()), some.get(i), inodes.get(i)));
+    }
     return Optional.of(entries);
   }
 
-  @Override
-  public Optional<String> extract(String path, Path into) throws IOException, InterruptedException {
-    Optional<Named> found = find(path);
-    if (found.isEmpty()) return Optional.empty();
-    Path target = into.resolve(path);
-    if (!path.isEmpty()) Files.createDirectories(target.getParent());
-    Map<String, String> problems = new LinkedHashMap<>();
-    try (FileChannel content = FileChannel.open(disk)) {
-      Copying copying = new Copying(content, superblock(), problems, new HashSet<>());
-      if (found.get().kind() == Kind.DIRECTORY) copying.directory(found.get(), target);
-      else copying.entry(found.get(), inodes(List.of(found.get())).getFirst(), target);
-    }
-    return problems.isEmpty() ? Optional.empty() : Optional.of(problems.toString());
+  private static List<List<Named>> batches(List<Named> names) {
+    return names.stream().gather(Gatherers.windowFixed(FILES_AT_ONCE)).toList();
   }
 
-  /**
-   * @param problems the problems found, by path
-   * @param seen directories already visited, because a damaged file system may have loops
-   */
+  private static String below(String directory, String name) {
+    return directory.isEmpty() ? name : directory + "/" + name;
+  }
+
+  private static FileEntry entry(String path, Named named, Inode inode) {
+    return new FileEntry(
+        path, named.kind(), inode.number("core.size"), inode.modified(), inode.link());
+  }
+
+  @Override
+  public Optional<String> copy(String path, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    Named found =
+        find(path).orElseThrow(() -> new IOException("/%s cannot be found again".formatted(path)));
+    try (FileChannel content = FileChannel.open(disk)) {
+      Copying copying = new Copying(content, superblock(), sink);
+      copying.copy(found, inodes(List.of(found)).getFirst(), "");
+      return copying.problems.isEmpty()
+          ? Optional.empty()
+          : Optional.of(String.join("; ", copying.problems));
+    }
+  }
+
   private final class Copying {
+    private static final int PROBLEMS_MAX = 10;
+    private static final int DEPTH_MAX = 256;
+
     private final FileChannel content;
     private final long blockBytes;
     private final long groupBlocks;
-    private final Map<String, String> problems;
-    private final Set<Long> seen;
+    private final FileSink sink;
+    private final ByteBuffer buffer = ByteBuffer.allocate(COPY_BYTES);
+    private final Set<String> problems = new LinkedHashSet<>();
 
-    Copying(FileChannel content, Inode superblock, Map<String, String> problems, Set<Long> seen) {
+    /** The directories above the current entry, because a damaged file system may have loops. */
+    private final Set<Long> above = new HashSet<>();
+
+    Copying(FileChannel content, Inode superblock, FileSink sink) {
       this.content = content;
       this.blockBytes = superblock.number("blocksize");
       this.groupBlocks = superblock.number("agblocks");
-      this.problems = problems;
-      this.seen = seen;
+      this.sink = sink;
     }
 
-    void directory(Named named, Path to) throws IOException, InterruptedException {
-      if (!seen.add(named.inode())) {
-        problems.put(to.toString(), "a directory that contains itself");
-        return;
-      }
-      if (!Files.isDirectory(to)) Files.createDirectory(to);
-      List<Named> entries =
-          Xfs.this.directory(
-              named.inode(),
-              () -> problems.put(to.toString(), "an entry whose name or type cannot be read"));
-      List<Inode> inodes = inodes(entries);
-      for (int i = 0; i < entries.size(); i++)
-        entry(entries.get(i), inodes.get(i), to.resolve(entries.get(i).name()));
-    }
-
-    void entry(Named named, Inode inode, Path to) throws IOException, InterruptedException {
-      try {
-        switch (named.kind()) {
-          case DIRECTORY -> directory(named, to);
-          case LINK -> {
-            if (inode.link().isPresent()) Files.createSymbolicLink(to, Path.of(inode.link().get()));
-            else problems.put(to.toString(), "a link whose target cannot be read");
-            return;
-          }
-          case FILE -> file(inode, to);
-        }
-        if (inode.modified().isPresent())
-          Files.setLastModifiedTime(to, FileTime.from(inode.modified().get()));
-        Files.setPosixFilePermissions(to, inode.permissions());
-      } catch (IOException e) {
-        problems.put(to.toString(), String.valueOf(e.getMessage()));
+    void copy(Named named, Inode inode, String path)
+        throws RefusedException, IOException, InterruptedException {
+      if (!GuestPaths.isNormal(path) || above.size() > DEPTH_MAX)
+        problem(path, "the path is too long");
+      else if (above.contains(named.inode())) problem(path, "a directory that contains itself");
+      else if (named.kind() == Kind.LINK && inode.link().isEmpty())
+        problem(path, "a link whose target cannot be read");
+      else {
+        sink.begin(entry(path, named, inode), inode.permissions());
+        if (named.kind() == Kind.DIRECTORY) children(named, path);
+        if (named.kind() == Kind.FILE) file(inode, path);
       }
     }
 
-    /** Never writes to an existing file, whether directly or through a link. */
-    private void file(Inode inode, Path to) throws IOException {
+    private void problem(String path, String what) {
+      if (problems.size() < PROBLEMS_MAX) problems.add("./%s: %s".formatted(path, what));
+    }
+
+    private void children(Named named, String path)
+        throws RefusedException, IOException, InterruptedException {
+      above.add(named.inode());
+      for (List<Named> some :
+          batches(
+              directory(
+                  named.inode(),
+                  () -> problem(path, "an entry whose name or type cannot be read")))) {
+        List<Inode> inodes = inodes(some);
+        for (int i = 0; i < some.size(); i++)
+          copy(some.get(i), inodes.get(i), below(path, some.get(i).name()));
+      }
+      above.remove(named.inode());
+    }
+
+    /** Sends zeroes for holes, and for data that cannot be read. */
+    private void file(Inode inode, String path)
+        throws RefusedException, IOException, InterruptedException {
       long size = inode.number("core.size");
-      try (FileChannel file =
-          FileChannel.open(
-              to,
-              StandardOpenOption.CREATE_NEW,
-              StandardOpenOption.WRITE,
-              StandardOpenOption.SPARSE)) {
-        for (Extent extent : inode.extents()) {
-          if (extent.unwritten()) continue;
-          long from = (extent.group() * groupBlocks + extent.block()) * blockBytes;
-          long at = extent.offset() * blockBytes;
-          copy(file, from, at, Math.min(extent.count() * blockBytes, size - at));
+      long done = 0;
+      for (Extent extent : inode.extents()) {
+        long at = extent.offset() * blockBytes;
+        if (extent.unwritten() || at >= size) continue;
+        if (at < done) {
+          problem(path, "its extents overlap");
+          continue;
         }
-        if (size > 0 && file.size() < size) file.write(ByteBuffer.allocate(1), size - 1);
+        if (at > done) sink.zeroes(at - done);
+        long from = (extent.group() * groupBlocks + extent.block()) * blockBytes;
+        done = at + send(from, Math.min(extent.count() * blockBytes, size - at), path);
       }
+      if (done < size) sink.zeroes(size - done);
     }
 
-    private void copy(FileChannel file, long from, long to, long length) throws IOException {
-      ByteBuffer buffer = ByteBuffer.allocate(COPY_BYTES);
-      for (long done = 0; done < length; ) {
+    /** Returns the number of bytes that could be read. */
+    private long send(long from, long length, String path)
+        throws RefusedException, IOException, InterruptedException {
+      long done = 0;
+      while (done < length) {
         buffer.clear().limit((int) Math.min(COPY_BYTES, length - done));
-        int read = content.read(buffer, from + done);
-        if (read <= 0) throw new IOException("the file's data is beyond the end of the disk");
-        buffer.flip();
-        while (buffer.hasRemaining()) file.write(buffer, to + done + buffer.position());
-        done += read;
+        try {
+          if (from < 0 || content.read(buffer, from + done) <= 0)
+            throw new IOException("the file's data is beyond the end of the disk");
+        } catch (IOException e) {
+          problem(path, String.valueOf(e.getMessage()));
+          break;
+        }
+        done += buffer.flip().remaining();
+        sink.bytes(buffer);
       }
+      return done;
     }
   }
 }

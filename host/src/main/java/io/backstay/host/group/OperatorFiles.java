@@ -74,7 +74,8 @@ public record OperatorFiles(String name, Path certificate, Path key, Path ca, Si
             .name());
   }
 
-  private static OperatorFiles ofServer(Layout layout, String server) {
+  /** The certificate of a server on this host. */
+  public static OperatorFiles ofServer(Layout layout, String server) {
     Path certificate = layout.certificates().resolve(server + ".crt");
     Path key = layout.certificates().resolve(server + ".key");
     return new OperatorFiles(

@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.archive.files.FileSystems;
+import io.backstay.archive.files.FileSystems.Found;
+import io.backstay.client.file.Extraction;
 import io.backstay.device.Tools;
-import io.backstay.host.file.PointFiles.Found;
+import io.backstay.files.FileEntry;
+import io.backstay.files.Partition;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
@@ -40,7 +44,7 @@ class PointFilesTest {
   private final Tools tools = new Tools(System.getenv("PATH"));
   private Path directory;
   private Served served;
-  private PointFiles files;
+  private FileSystems.Disk files;
 
   @BeforeAll
   void serve(@TempDir Path given) throws Exception {
@@ -89,14 +93,15 @@ class PointFilesTest {
 
   /** Serves a disk as an archive serves a point. */
   private final class Served implements AutoCloseable {
-    final PointFiles files;
+    final FileSystems.Disk files;
     private final Process server;
 
     Served(Path disk) throws Exception {
       Path socket = directory.resolve(disk.getFileName() + ".sock");
       server = tools.start("nbdkit", "-f", "-U", socket.toString(), "file", disk.toString());
       while (!Files.exists(socket) && server.isAlive()) Time.system().sleep(Duration.ofMillis(20));
-      files = PointFiles.of(tools, Time.system(), "nbd+unix:///?socket=" + socket);
+      files =
+          new GuestFileSystems(tools, Time.system(), "test").open("nbd+unix:///?socket=" + socket);
     }
 
     @Override
@@ -123,11 +128,12 @@ class PointFilesTest {
     }
   }
 
-  private static Extraction.Copied get(PointFiles from, String path, Path to) throws Exception {
+  private static Extraction.Copied get(FileSystems.Disk from, String path, Path to)
+      throws Exception {
     Found found = from.find(path, null);
     String name = path.substring(path.lastIndexOf('/') + 1);
-    try (Extraction extraction = Extraction.to(from.sandboxUser(), to, name)) {
-      return extraction.copy(from.reader(found.partition()), found.path());
+    try (Extraction extraction = Extraction.to(to, name.isEmpty() ? "root" : name)) {
+      return extraction.finish(from.copy(found.partition(), found.path(), extraction));
     }
   }
 
@@ -213,11 +219,7 @@ class PointFilesTest {
     try (Served frozen = new Served(directory.resolve("mounted.frozen"))) {
       get(frozen.files, "etc/fstab", directory.resolve("from-frozen"));
       assertThat(directory.resolve("from-frozen/fstab")).hasContent("new\n");
-      assertThat(
-              frozen
-                  .files
-                  .reader(frozen.files.partitions().getFirst())
-                  .extract("", Files.createDirectory(directory.resolve("all"))))
+      assertThat(get(frozen.files, "", directory.resolve("all")).problem())
           .as("a name with a line break")
           .isPresent();
     }
@@ -321,11 +323,13 @@ class PointFilesTest {
   /** A guest's file system may attack the program that reads it. */
   @Test
   void programsThatReadAGuestsFilesAreUnprivileged() throws Exception {
-    Assumptions.assumeTrue(files.sandboxUser().isAnotherUser(), "only root can give rights away");
+    UnprivilegedUser user =
+        UnprivilegedUser.of(tools, Files.createDirectory(directory.resolve("sandbox")), 0);
+    Assumptions.assumeTrue(user.isAnotherUser(), "only root can give rights away");
     Path secret = Files.writeString(directory.resolve("secret"), "secret");
     StringBuilder read = new StringBuilder();
     UnprivilegedUser.Ended ended =
-        files.sandboxUser().run(directory, read::append, "cat", secret.toAbsolutePath().toString());
+        user.run(read::append, "cat", secret.toAbsolutePath().toString());
     assertThat(ended.exit()).isNotZero();
     assertThat(read).isEmpty();
   }

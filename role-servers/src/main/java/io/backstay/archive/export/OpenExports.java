@@ -18,11 +18,11 @@ import io.backstay.wire.ExportFacts;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.Stability;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,10 +49,8 @@ public final class OpenExports {
   /** Number of page frames (16 MiB in total). There must be more frames than readers. */
   private static final int FRAMES = 256;
 
-  /** A leased export is closed after this long without a client. */
-  static final Duration LEASE = Duration.ofMinutes(2);
-
-  static final Duration LEASE_CHECK = Duration.ofSeconds(10);
+  /** The names of temporary exports. The list may be lost, so only the name marks them. */
+  private static final Pattern TEMPORARY = Pattern.compile("read-[0-9a-f]{16}");
 
   private static final String LIST = "exports";
 
@@ -73,7 +71,6 @@ public final class OpenExports {
   private final Map<String, String> troubles = new ConcurrentHashMap<>();
   private final Map<String, CrashGuard.Watched> reopening = new ConcurrentHashMap<>();
   private volatile ExportList list = ExportList.EMPTY;
-  private volatile boolean stopped;
 
   private record Served(ServedPoint point, String nbdUri) {}
 
@@ -125,15 +122,14 @@ public final class OpenExports {
   }
 
   /**
-   * Removes unfinished exports and schedules the others for reopening. Errors in individual exports
-   * are reported by {@link #list} and do not stop the archive.
+   * Removes unfinished and temporary exports and schedules the others for reopening. Errors in
+   * individual exports are reported by {@link #list} and do not stop the archive.
    */
   public void start() throws IOException {
     list = loaded();
     for (ExportEntry entry : list.exports()) {
-      if (entry.phase() == Phase.OPEN) serveSoon(entry);
+      if (entry.phase() == Phase.OPEN && !isTemporary(entry.name())) serveSoon(entry);
       else finishTakingBack(entry);
-      watchLease(entry);
     }
   }
 
@@ -205,31 +201,9 @@ public final class OpenExports {
     }
   }
 
-  /** Closes a leased export that has lost its client, so that its point can be deleted. */
-  private void watchLease(ExportEntry entry) {
-    String name = entry.name();
-    if (!Command.OpenExport.isLeased(name)) return;
-    time.fork(
-        "lease " + name,
-        () -> {
-          try {
-            for (Duration idle = Duration.ZERO; idle.compareTo(LEASE) < 0; ) {
-              time.sleep(LEASE_CHECK);
-              if (stopped || list.find(name).isEmpty()) return;
-              idle = door.clients(name).isEmpty() ? idle.plus(LEASE_CHECK) : Duration.ZERO;
-            }
-            close(new Command.CloseExport(entry.volume(), name));
-          } catch (IOException | RefusedException e) {
-            LOG.error("could not close export {} after its lease expired", name, e);
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
-        });
-  }
-
   /** Disconnects all clients. Their changes are kept. */
   public void stop() throws InterruptedException {
-    stopped = true;
+
     try (var _ = lock.holdInterruptibly()) {
       for (String name : List.copyOf(served.keySet())) {
         ServedPoint point = withdraw(name).orElseThrow();
@@ -259,6 +233,25 @@ public final class OpenExports {
     }
   }
 
+  /**
+   * Serves a point under a random name, writable, until it is closed or the archive restarts. The
+   * caller limits the number of such exports.
+   */
+  public ExportFacts openTemporary(String volume, long gid)
+      throws RefusedException, IOException, InterruptedException {
+    return open(
+        new Command.OpenExport(
+            volume, gid, "read-%016x".formatted(time.random().nextLong()), true));
+  }
+
+  private static boolean isTemporary(String name) {
+    return TEMPORARY.matcher(name).matches();
+  }
+
+  public boolean isServed(String name) {
+    return served.containsKey(name);
+  }
+
   private static ExportEntry same(ExportEntry known, Command.OpenExport wanted)
       throws RefusedException {
     if (known.phase() == Phase.OPEN && known.isAsWanted(wanted)) return known;
@@ -271,7 +264,8 @@ public final class OpenExports {
   }
 
   private ExportEntry openNew(Command.OpenExport wanted) throws RefusedException, IOException {
-    if (list.exports().size() >= EXPORTS_MAX)
+    if (!isTemporary(wanted.name())
+        && list.exports().stream().filter(open -> !isTemporary(open.name())).count() >= EXPORTS_MAX)
       throw new RefusedException(
           Refusal.of(RefusalCode.WRONG_STATE, "too many exports are open")
               .attempted("export %s at gid %d".formatted(wanted.volume(), wanted.gid()))
@@ -285,7 +279,7 @@ public final class OpenExports {
       ExportEntry open = entry.in(Phase.OPEN);
       publish(list.with(open));
       serve(open);
-      watchLease(open);
+
       return open;
     } catch (RefusedException | IOException e) {
       takeBack(entry);

@@ -8,7 +8,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.seam.Directory;
-import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import io.backstay.server.CrashGuard;
 import io.backstay.storage.log.MemoryDoor;
@@ -19,12 +18,10 @@ import io.backstay.twin.ProcessDiedError;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -338,61 +335,15 @@ class OpenExportsTest {
     return count;
   }
 
-  /** Each sleep lasts until the test ends it. */
-  private static final class SteppedTime extends OtherTime {
-    private final Semaphore asleep = new Semaphore(0);
-    private final Semaphore wake = new Semaphore(0);
-    private volatile Thread lease;
-
-    SteppedTime() {
-      super(Time.system());
-    }
-
-    @Override
-    public void sleep(Duration duration) throws InterruptedException {
-      if (!duration.equals(OpenExports.LEASE_CHECK)) {
-        time.sleep(duration);
-        return;
-      }
-      lease = Thread.currentThread();
-      asleep.release();
-      wake.acquire();
-    }
-
-    /** Lets this many checks happen, and returns when the next one is due. */
-    void check(long times) throws InterruptedException {
-      for (long i = 0; i < times; i++) {
-        asleep.acquire();
-        wake.release();
-      }
-      asleep.acquire();
-      asleep.release();
-    }
-  }
-
   @Test
-  void aLeasedExportIsClosedOnlyAfterItsReaderHasGoneEvenAcrossARestart() throws Exception {
-    long checks = OpenExports.LEASE.dividedBy(OpenExports.LEASE_CHECK);
-    var leased = Command.OpenExport.leased("vol0", 7, 42);
-    SteppedTime before = new SteppedTime();
-    time = before;
+  void aTemporaryExportDoesNotSurviveARestart() throws Exception {
     start();
     exports.open(READ_ONLY);
-    exports.open(leased);
-    door.connect(leased.name(), "nbdfuse");
-
-    before.check(3 * checks);
-    assertThat(names()).contains(leased.name());
+    assertThat(exports.isServed(exports.openTemporary("vol0", 7).name())).isTrue();
 
     disk.processDeath();
-    SteppedTime after = new SteppedTime();
-    time = after;
     start();
-    after.check(checks - 1);
-    assertThat(names()).contains(leased.name());
 
-    after.wake.release();
-    after.lease.join();
     assertThat(names()).containsExactly("reading");
     assertThat(archive.holds()).hasToString("{hold-reading=7}");
   }

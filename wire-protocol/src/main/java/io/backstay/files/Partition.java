@@ -1,4 +1,4 @@
-package io.backstay.host.file;
+package io.backstay.files;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Optional;
@@ -16,7 +16,7 @@ public record Partition(
     long sizeBytes,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> type,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> label) {
-  boolean isWholeDisk() {
+  public boolean isWholeDisk() {
     return number == 0;
   }
 }

@@ -1,9 +1,10 @@
-package io.backstay.host.file;
+package io.backstay.files;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.time.Instant;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -24,9 +25,24 @@ public record FileEntry(
     LINK;
 
     @JsonValue
-    String word() {
+    public String word() {
       return name().toLowerCase(Locale.ROOT);
     }
+  }
+
+  public FileEntry {
+    Objects.requireNonNull(path, "path");
+    Objects.requireNonNull(kind, "kind");
+    if (sizeBytes < 0) throw new IllegalArgumentException("a file has a negative size");
+  }
+
+  public static FileEntry directory(String path) {
+    return new FileEntry(path, Kind.DIRECTORY, 0, Optional.empty(), Optional.empty());
+  }
+
+  /** The same entry with another path. */
+  public FileEntry at(String otherPath) {
+    return new FileEntry(otherPath, kind, sizeBytes, modified, link);
   }
 
   public String name() {

@@ -1,0 +1,204 @@
+package io.backstay.client.file;
+
+import io.backstay.files.FileEntry;
+import io.backstay.files.FileSink;
+import io.backstay.files.GuestPaths;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * Writes a copy of a file or directory to this host. The copy gets its final name only when it is
+ * complete, so an interrupted copy never looks complete.
+ *
+ * <p>Whatever the archive sends, nothing is written outside the copy: it is built in a private
+ * directory, nothing in it is ever replaced, and every parent of an entry must be a real directory.
+ */
+public final class Extraction implements FileSink, Closeable {
+  private static final String INCOMPLETE = ".incomplete";
+
+  private final Path target;
+  private final Path work;
+  private final Path top;
+
+  /** Their times and permissions are set last, children first. */
+  private final NavigableMap<Path, Attributes> directories = new TreeMap<>();
+
+  private Optional<Writing> writing = Optional.empty();
+  private long files;
+  private long bytes;
+
+  private record Attributes(Optional<Instant> modified, int mode) {}
+
+  private record Writing(SparseFile file, Path path, Attributes attributes) {}
+
+  private Extraction(Path target, Path work) {
+    this.target = target;
+    this.work = work;
+    this.top = work.resolve("copy");
+  }
+
+  /**
+   * @param directory created if it does not exist
+   * @param name name of the file or directory to create in it
+   */
+  public static Extraction to(Path directory, String name) throws IOException, RefusedException {
+    Path target = directory.resolve(local(name));
+    if (Files.exists(target, LinkOption.NOFOLLOW_LINKS))
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.ALREADY_EXISTS, "a file or directory with this name already exists")
+              .attempted("copy a file to " + target)
+              .next("choose another directory, or move %s elsewhere".formatted(target)));
+    Files.createDirectories(directory);
+    return new Extraction(target, Files.createTempDirectory(directory, ".backstay-"));
+  }
+
+  /** Only a URI can give a path arbitrary bytes, whatever the locale. */
+  private static Path local(String path) throws IOException {
+    if (path.isEmpty() || path.indexOf(0) >= 0)
+      throw new IOException("a link has an invalid target");
+    if (path.chars().allMatch(c -> c < 0x80)) return Path.of(path);
+    StringBuilder uri = new StringBuilder("file://");
+    for (String name : path.split("/"))
+      if (!name.isEmpty())
+        uri.append('/').append(HexFormat.of().withPrefix("%").formatHex(GuestPaths.encode(name)));
+    Path absolute = Path.of(URI.create(uri.toString()));
+    return path.startsWith("/") ? absolute : absolute.subpath(0, absolute.getNameCount());
+  }
+
+  @Override
+  public void begin(FileEntry entry, int mode) throws IOException {
+    finishFile();
+    Path path = place(entry.path());
+    Attributes attributes = new Attributes(entry.modified(), mode);
+    switch (entry.kind()) {
+      case DIRECTORY -> directories.put(directory(path), attributes);
+      case LINK -> Files.createSymbolicLink(unused(entry), local(entry.link().orElse("")));
+      case FILE -> {
+        Path free = unused(entry);
+        writing = Optional.of(new Writing(new SparseFile(free), free, attributes));
+        files++;
+        bytes += entry.sizeBytes();
+      }
+    }
+  }
+
+  /** Creates the parents of an entry, and returns its path. */
+  private Path place(String path) throws IOException {
+    if (!GuestPaths.isNormal(path))
+      throw new IOException("'%s' is outside the copy".formatted(path));
+    Path at = top;
+    if (!path.isEmpty()) for (Path name : local(path)) at = directory(at).resolve(name);
+    return at;
+  }
+
+  private static Path directory(Path path) throws IOException {
+    if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) return path;
+    if (Files.exists(path, LinkOption.NOFOLLOW_LINKS))
+      throw new IOException(
+          "'%s' is not a directory in the restore point".formatted(path.getFileName()));
+    return Files.createDirectory(path);
+  }
+
+  /** Two names can be equal here: 7-Zip replaces line breaks, and the target may ignore case. */
+  private Path unused(FileEntry entry) throws IOException {
+    Path path = place(entry.path());
+    for (int i = 2; !entry.path().isEmpty() && Files.exists(path, LinkOption.NOFOLLOW_LINKS); i++)
+      path = place(entry.path() + "~" + i);
+    return path;
+  }
+
+  @Override
+  public void bytes(ByteBuffer data) throws IOException {
+    writing.orElseThrow().file().write(data);
+  }
+
+  @Override
+  public void zeroes(long lengthBytes) {
+    writing.orElseThrow().file().skip(lengthBytes);
+  }
+
+  private void finishFile() throws IOException {
+    if (writing.isEmpty()) return;
+    try (SparseFile file = writing.get().file()) {
+      file.finish();
+      apply(writing.get().attributes(), writing.get().path());
+    } finally {
+      writing = Optional.empty();
+    }
+  }
+
+  /** Nobody else may write to a copy, whatever the guest allowed. */
+  private static void apply(Attributes attributes, Path path) throws IOException {
+    if (attributes.modified().isPresent())
+      Files.setLastModifiedTime(path, FileTime.from(attributes.modified().get()));
+    try {
+      Files.setAttribute(path, "unix:mode", attributes.mode() & 0775);
+    } catch (FileSystemException e) {
+      // The target has no permissions, like FAT.
+    }
+  }
+
+  @Override
+  public void startOver() throws IOException {
+    finishFile();
+    delete(top);
+    directories.clear();
+    files = 0;
+    bytes = 0;
+  }
+
+  /**
+   * @param problem which data is missing or incomplete, if any
+   */
+  public record Copied(Path to, long files, long bytes, Optional<String> problem) {}
+
+  /** Gives the copy its name, which shows whether there was a problem. */
+  public Copied finish(Optional<String> problem) throws IOException {
+    finishFile();
+    if (!Files.exists(top, LinkOption.NOFOLLOW_LINKS))
+      throw new IOException("nothing could be read" + problem.map(": %s"::formatted).orElse(""));
+    Optional<Attributes> ofTop = Optional.ofNullable(directories.remove(top));
+    for (var directory : directories.descendingMap().entrySet())
+      apply(directory.getValue(), directory.getKey());
+    Path to =
+        Files.move(
+            top,
+            problem.isEmpty()
+                ? target
+                : target.resolveSibling(local(target.getFileName() + INCOMPLETE)));
+    // A directory can only be moved while it is writable.
+    if (ofTop.isPresent()) apply(ofTop.get(), to);
+    return new Copied(to, files, bytes, problem);
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (writing.isPresent()) writing.get().file().close();
+    delete(work);
+  }
+
+  private static void delete(Path tree) throws IOException {
+    if (!Files.exists(tree, LinkOption.NOFOLLOW_LINKS)) return;
+    try (Stream<Path> all = Files.walk(tree)) {
+      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) Files.delete(path);
+    }
+  }
+}

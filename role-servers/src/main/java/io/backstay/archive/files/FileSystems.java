@@ -1,0 +1,62 @@
+package io.backstay.archive.files;
+
+import io.backstay.files.FileEntry;
+import io.backstay.files.FileSink;
+import io.backstay.files.Partition;
+import io.backstay.model.RefusedException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads the file systems of a disk that is served over NBD. Calls may block in the kernel. */
+public interface FileSystems {
+  /** Removes whatever a killed archive left behind. */
+  void cleanUp() throws IOException;
+
+  Disk open(String nbdUri) throws RefusedException, IOException, InterruptedException;
+
+  /**
+   * A path in one of the file systems.
+   *
+   * @param path the path with symbolic links in its directories resolved
+   * @param entries the directory's entries, or the file itself
+   */
+  record Found(Partition partition, String path, List<FileEntry> entries) {
+    /** What is at the path. */
+    public FileEntry entry() {
+      return entries.stream()
+          .filter(entry -> entry.path().equals(path))
+          .findFirst()
+          .orElse(FileEntry.directory(path));
+    }
+  }
+
+  /** Thread-safe. Closing it makes the calls in progress fail. */
+  interface Disk extends Closeable {
+    List<Partition> partitions();
+
+    /** The partitions with a supported file system. */
+    List<Partition> readable();
+
+    /**
+     * Searches all file systems, because a guest's paths do not identify their partition.
+     *
+     * @param wanted partition number; null if none was specified
+     * @throws RefusedException unless exactly one file system contains the path
+     */
+    Found find(String path, Integer wanted)
+        throws RefusedException, IOException, InterruptedException;
+
+    /**
+     * Copies a file, or a directory with everything in it.
+     *
+     * @return a description of what is missing because the file system is damaged
+     */
+    Optional<String> copy(Partition partition, String path, FileSink sink)
+        throws RefusedException, IOException, InterruptedException;
+
+    /** Whether the file system could only be read after a repair, which may have dropped files. */
+    boolean wasRepaired(Partition partition);
+  }
+}

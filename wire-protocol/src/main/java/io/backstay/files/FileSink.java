@@ -1,0 +1,28 @@
+package io.backstay.files;
+
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/**
+ * Receives a copy of a file, a directory or a whole point. Each {@link #begin} of a file is
+ * followed by exactly as many bytes as its size.
+ */
+public interface FileSink {
+  /**
+   * @param entry its path is relative to what is being copied, which itself has the path "". A
+   *     directory may come after its content, or not at all
+   * @param mode the Unix permissions, 0 to 0777
+   */
+  void begin(FileEntry entry, int mode) throws RefusedException, IOException, InterruptedException;
+
+  /** The buffer is valid only during the call. */
+  void bytes(ByteBuffer bytes) throws RefusedException, IOException, InterruptedException;
+
+  void zeroes(long lengthBytes) throws RefusedException, IOException, InterruptedException;
+
+  /**
+   * Everything so far is unreliable because of a damaged file. The copy starts again without it.
+   */
+  void startOver() throws RefusedException, IOException, InterruptedException;
+}
