@@ -1,8 +1,8 @@
 package io.backstay.cli.administration;
 
+import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.StatusReport;
-import io.backstay.host.group.ConsoleOptions;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Hosts;
@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code up}: starts the group on this host and leaves a supervisor running (rule K8). */
@@ -25,7 +26,8 @@ import picocli.CommandLine.Option;
             + " supervisor restarts servers that crash.",
     footer = {
       "  backstay up --dir /srv/backstay",
-      "  backstay up --storages 2 --proxies 2 --archives 2"
+      "  backstay up --storages 2 --proxies 2 --archives 2",
+      "  backstay up --console-url https://backup.example.org"
     })
 public final class UpCommand extends ShellCommand {
   @Option(
@@ -82,6 +84,8 @@ public final class UpCommand extends ShellCommand {
           "With --address: the IP address that the servers listen on. Default: all" + " addresses.")
   private String listen = Hosts.EVERYWHERE;
 
+  @Mixin private ConsoleAddressOptions console;
+
   @Option(
       names = "--label",
       paramLabel = "LABEL=VALUE",
@@ -130,8 +134,7 @@ public final class UpCommand extends ShellCommand {
             test,
             address,
             listen,
-            new ConsoleOptions(
-                true, Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()));
+            console.options());
     GroupFile file = shell.localGroup().up(options, replaced, shell::note);
     StatusReport report = shell.localGroup().client(file).status().report();
     double seconds = (shell.time().nanos() - begun) / 1e9;

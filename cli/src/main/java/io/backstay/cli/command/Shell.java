@@ -8,6 +8,7 @@ import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.ServerUser;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
 import java.io.IOException;
@@ -96,6 +97,13 @@ public final class Shell {
   /** The value of --dir, else BACKSTAY_DIR, else a path below XDG_DATA_HOME or ~/.local/share. */
   public Layout layout() {
     return new Layout(directory.or(this::fromEnvironment).orElseGet(this::usual));
+  }
+
+  /** Whether a command in a fresh login shell would find the group without --dir. */
+  public boolean isDefaultDirectory() {
+    // The package's launcher sets BACKSTAY_DIR for root.
+    Path found = fromEnvironment().filter(ServerUser.PACKAGED_GROUP::equals).orElseGet(this::usual);
+    return layout().equals(new Layout(found));
   }
 
   private Optional<Path> fromEnvironment() {

@@ -1,5 +1,6 @@
 package io.backstay.cli.demo;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.Shell;
@@ -37,6 +38,7 @@ final class Demo {
   /**
    * The verified result of a complete demo.
    *
+   * @param consoleUrl signs one browser in; empty unless the group is kept
    * @param continuous empty if this part was not requested or a required program is missing
    * @param secondCopy empty if this part was not requested or Temporal does not support schedules
    */
@@ -44,6 +46,7 @@ final class Demo {
       String directory,
       boolean kept,
       String uiUrl,
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> consoleUrl,
       @JsonUnwrapped PlainAct.Proof plain,
       Optional<ContinuousAct.Proof> continuous,
       Optional<SecondCopyAct.Proof> secondCopy,
@@ -61,7 +64,10 @@ final class Demo {
 
   Proof run(Acts acts) throws IOException, InterruptedException, RefusedException {
     tools.require("e2fsprogs", "mke2fs", "e2fsck", "debugfs");
-    GroupOptions plain = place.kept() ? GroupOptions.DEFAULT : GroupOptions.onlyWhileThisProcess();
+    GroupOptions plain =
+        place.kept()
+            ? GroupOptions.DEFAULT.with(Role.GATEWAY, 1)
+            : GroupOptions.onlyWhileThisProcess();
     GroupOptions options = acts == Acts.ALL ? plain.with(Role.ARCHIVE, 2) : plain;
     Optional<TemporalInProcess> substitute = substitute(options);
     try (Closeable temporal = () -> substitute.ifPresent(TemporalInProcess::close)) {
@@ -111,6 +117,9 @@ final class Demo {
               place.directory().toString(),
               place.kept(),
               file.temporal().uiUrl(),
+              place.kept()
+                  ? Optional.of(commanded.succeed("console").path("url").asText())
+                  : Optional.empty(),
               plain,
               continuous,
               secondCopy,

@@ -91,6 +91,13 @@ final class Narration {
     proof.continuous().ifPresent(this::tryNext);
     if (proof.secondCopy().isPresent()) detail("  backstay schedule list");
     detail("  backstay down && rm -r " + place.directory());
+    proof
+        .consoleUrl()
+        .ifPresent(url -> {
+          detail(
+              "To see all this in the web console, open this link within 5 minutes (for a new one: backstay console):");
+          detail("  " + url);
+        });
   }
 
   private void tell(ContinuousAct.Proof proof) {

@@ -63,7 +63,7 @@ public final class InviteCommand extends ShellCommand {
       names = "--archives",
       paramLabel = "N",
       description =
-          "Number of archives on the host. Default: 0 with --proxies or --storages, else 1. A"
+          "Number of archives on the host. Default: 0 with --proxies, --storages or --gateways, else 1. A"
               + " host that joined before keeps its servers, and only the missing servers are"
               + " added.")
   private Integer archives;
@@ -89,6 +89,13 @@ public final class InviteCommand extends ShellCommand {
   private Integer workers;
 
   @Option(
+      names = "--gateways",
+      paramLabel = "N",
+      description =
+          "Number of gateways on the host. Default: 0. A second gateway keeps the console available while this host is down.")
+  private int gateways;
+
+  @Option(
       names = "--label",
       paramLabel = "LABEL=VALUE",
       description = "Location of the host, such as rack=r2.")
@@ -107,7 +114,7 @@ public final class InviteCommand extends ShellCommand {
     Hosts hosts = requireReady(group);
     Layout layout = shell.layout();
     Map<String, Role> servers = present(group);
-    boolean hasNumbers = archives != null || workers != null || proxies + storages > 0;
+    boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
     if (servers.isEmpty() || hasNumbers) servers.putAll(missing(layout, servers));
     new MisusedInvitations(layout).remove(host);
     String secret = secret();
@@ -187,7 +194,9 @@ public final class InviteCommand extends ShellCommand {
     Map<Role, Integer> wished = new EnumMap<>(Role.class);
     wished.put(Role.STORAGE, storages);
     wished.put(Role.PROXY, proxies);
-    wished.put(Role.ARCHIVE, archives != null ? archives : storages + proxies == 0 ? 1 : 0);
+    wished.put(
+        Role.ARCHIVE, archives != null ? archives : storages + proxies + gateways == 0 ? 1 : 0);
+    wished.put(Role.GATEWAY, gateways);
     wished.put(Role.WORKER, workers != null ? workers : hasOtherWorker() ? 0 : 1);
     for (var role : wished.entrySet())
       if (role.getValue() < 0 || role.getValue() > SERVERS_MAX)

@@ -2,6 +2,7 @@ package io.backstay.cli.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.authority.Pem;
+import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.Failure;
 import io.backstay.device.FileDirectory;
@@ -48,6 +49,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -79,6 +81,8 @@ public final class JoinCommand extends ShellCommand {
           "IP address that the servers listen on. Default: all of this host's" + " addresses.")
   private String listen = Hosts.EVERYWHERE;
 
+  @Mixin private ConsoleAddressOptions console;
+
   /**
    * @param unreached the connections that failed, each with its reason
    */
@@ -98,10 +102,16 @@ public final class JoinCommand extends ShellCommand {
     JoinRequest request = request(invitation, layout, present);
     JoinAnswer.Welcome welcome = ask(invitation, request).welcome().orElseThrow();
     GroupFile joined = write(welcome, invitation, layout, present);
+    console
+        .options()
+        .requireUsable(
+            joined.servers(Role.GATEWAY).size(),
+            List.copyOf(joined.consoles().values()),
+            shell.time().now());
     Group group = shell.localGroup().processes();
     group.join(joined, shell::note);
     try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
-      group.up(GroupOptions.DEFAULT, connection, shell::note);
+      group.up(GroupOptions.DEFAULT.with(console.options()), connection, shell::note);
       byte[] kit = Base64.getDecoder().decode(welcome.kit());
       for (ServerRecord server : welcome.own())
         if (server.role() == Role.ARCHIVE) KitCopies.store(layout, server.name(), kit);
@@ -254,7 +264,8 @@ public final class JoinCommand extends ShellCommand {
             welcome.temporal(),
             welcome.test(),
             Hosts.joined(address, listen, welcome.catalog()))
-        .with(servers);
+        .with(servers)
+        .withConsoles(present.map(GroupFile::consoles).orElse(Map.of()));
   }
 
   private static byte[] bytes(String pem) {

@@ -162,7 +162,9 @@ public final class ServerCommands {
     public Integer call() throws Exception {
       OwnDirectory.require(shell.layout().directory());
       LogSetup.asServer(Optional.of(shell.layout().log("supervisor").toString()));
-      new Supervisor(shell.layout(), shell.launch(), onlyWhile, shell.time()).run();
+      new Supervisor(
+              shell.layout(), shell.isDefaultDirectory(), shell.launch(), onlyWhile, shell.time())
+          .run();
       return 0;
     }
   }

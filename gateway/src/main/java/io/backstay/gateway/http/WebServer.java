@@ -18,6 +18,7 @@ import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.server.SecureRequestCustomizer;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
 import org.eclipse.jetty.util.Callback;
@@ -40,6 +41,7 @@ public final class WebServer implements AutoCloseable {
   private final Connections connections;
   private final Server server = new Server(new VirtualThreadPool());
   private Optional<Thread> upkeep = Optional.empty();
+  private Optional<Thread> renewals = Optional.empty();
 
   public WebServer(
       WebAddress address, List<Route> routes, Call.Context context, MeterRegistry metrics) {
@@ -51,7 +53,7 @@ public final class WebServer implements AutoCloseable {
   }
 
   /**
-   * @throws IOException if the address cannot be used
+   * @throws IOException if the address or the TLS files cannot be used
    */
   public void start() throws IOException {
     HttpConfiguration settings = new HttpConfiguration();
@@ -61,7 +63,16 @@ public final class WebServer implements AutoCloseable {
     settings.setHeaderCacheSize(0);
     HttpConnectionFactory http = new HttpConnectionFactory(settings);
     http.addEventListener(connections);
-    ServerConnector connector = new ServerConnector(server, 1, 1, http);
+    Optional<Https> https = Optional.empty();
+    if (address.tls().isPresent()) {
+      https = Optional.of(new Https(address.tls().get(), time));
+      // Origins checks the host name; the certificate need not match it behind a proxy or tunnel.
+      settings.addCustomizer(new SecureRequestCustomizer(false));
+    }
+    ServerConnector connector =
+        https.isPresent()
+            ? new ServerConnector(server, 1, 1, https.get().connections(), http)
+            : new ServerConnector(server, 1, 1, http);
     connector.setHost(ServerRecord.hostOf(address.listen()));
     connector.setPort(Integer.parseInt(address.listen().replaceFirst(".*:", "")));
     connector.setIdleTimeout(STALL_MAX.toMillis());
@@ -77,6 +88,7 @@ public final class WebServer implements AutoCloseable {
           e);
     }
     upkeep = Optional.of(time.fork("close idle connections", this::closeIdle));
+    renewals = https.map(tls -> time.fork("reload the certificate", tls::followRenewals));
     LOG.info("the console is at {}", address.origin());
   }
 
@@ -113,6 +125,7 @@ public final class WebServer implements AutoCloseable {
   @Override
   public void close() {
     upkeep.ifPresent(Thread::interrupt);
+    renewals.ifPresent(Thread::interrupt);
     try {
       server.stop();
     } catch (Exception e) {

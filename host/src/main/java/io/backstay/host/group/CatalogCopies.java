@@ -40,10 +40,18 @@ public record CatalogCopies(Layout layout, String group) {
       try (Stream<Path> servers = Files.list(layout.servers())) {
         servers.sorted().forEach(places::add);
       }
-    return places.stream()
-        .map(place -> place.resolve(CatalogCopy.FILE))
-        .filter(Files::exists)
-        .toList();
+    List<Path> files =
+        places.stream()
+            .map(place -> place.resolve(CatalogCopy.FILE))
+            .filter(Files::exists)
+            .toList();
+    // A compromised gateway could forge its copy, so that is only a last resort (rule W15).
+    GatewayUser gateways = new GatewayUser(layout);
+    List<Path> trusted =
+        files.stream()
+            .filter(file -> !gateways.runs(file.getParent().getFileName().toString()))
+            .toList();
+    return trusted.isEmpty() ? files : trusted;
   }
 
   /**

@@ -1,7 +1,18 @@
 package io.backstay.host.group;
 
+import io.backstay.authority.WebCertificate;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -27,13 +38,78 @@ public record ConsoleOptions(
       new ConsoleOptions(
           false, Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
 
+  private static final int PORT_MAX = 65_535;
+
   public ConsoleOptions {
     if (certificate.filter(file -> !file.equals(NONE)).isPresent() != key.isPresent())
       throw new IllegalArgumentException(
           "--console-cert and --console-key must be specified together");
   }
 
-  boolean isEmpty() {
+  /**
+   * Checks the options before anything is changed.
+   *
+   * @param gateways how many gateways this host will have
+   * @param current the addresses of the existing gateways
+   * @throws RefusedException {@code bad-input} if the console could not be served like this
+   */
+  public void requireUsable(int gateways, List<WebAddress> current, Instant now)
+      throws RefusedException {
+    if (isEmpty()) return;
+    if (gateways == 0)
+      throw refused(
+          "this host has no gateway",
+          "add one with 'backstay up --gateways 1', or for a joined host with 'backstay host invite HOST --gateways 1'");
+    for (int i = 0; i < gateways; i++) {
+      WebAddress web =
+          applyTo(i < current.size() ? current.get(i) : new WebAddress(GroupFile.LOOPBACK + 0), i);
+      if (web.tls().isPresent()) requireCertificate(web.tls().get(), now);
+      if (listen.isPresent() || i < current.size()) requireAddress(web, current);
+    }
+  }
+
+  private static void requireCertificate(WebAddress.Tls files, Instant now)
+      throws RefusedException {
+    String next =
+        "specify a valid certificate chain and its key with --console-cert and --console-key";
+    try {
+      Instant end = WebCertificate.read(files).chain().getFirst().getNotAfter().toInstant();
+      if (end.isBefore(now))
+        throw refused("%s expired at %s".formatted(files.certificateFile(), end), next);
+    } catch (IOException e) {
+      throw refused(e.getMessage(), next);
+    }
+  }
+
+  private static void requireAddress(WebAddress web, List<WebAddress> current)
+      throws RefusedException {
+    int port = GroupFile.port(web.listen());
+    String next = "choose another address with --console-listen";
+    if (port < 1 || port > PORT_MAX) throw refused(port + " is not a port", next);
+    // The port may be in use by the gateway itself.
+    boolean isOwn = current.stream().anyMatch(one -> GroupFile.port(one.listen()) == port);
+    try (ServerSocket socket = new ServerSocket()) {
+      InetAddress host = InetAddress.getByName(ServerRecord.hostOf(web.listen()));
+      if (host.isAnyLocalAddress() && web.url().isEmpty())
+        throw refused(
+            "browsers cannot open " + web.origin(),
+            "specify the address that they use: --console-url https://NAME:" + port);
+      socket.setReuseAddress(true);
+      socket.bind(new InetSocketAddress(host, isOwn ? 0 : port));
+    } catch (IOException e) {
+      throw refused("cannot listen on %s: %s".formatted(web.listen(), e.getMessage()), next);
+    }
+  }
+
+  private static RefusedException refused(String found, String next) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.BAD_INPUT, "the console cannot be served with these options")
+            .attempted("set the console's address")
+            .found(found)
+            .next(next));
+  }
+
+  public boolean isEmpty() {
     return listen.isEmpty() && url.isEmpty() && certificate.isEmpty();
   }
 

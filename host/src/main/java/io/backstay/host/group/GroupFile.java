@@ -289,7 +289,7 @@ public record GroupFile(
         format, group, node, made, temporal, servers, removed, test, Optional.of(hosts), consoles);
   }
 
-  GroupFile withConsoles(Map<String, WebAddress> newConsoles) {
+  public GroupFile withConsoles(Map<String, WebAddress> newConsoles) {
     return new GroupFile(
         format, group, node, made, temporal, servers, removed, test, hosts, newConsoles);
   }

@@ -37,6 +37,7 @@ public final class KitCopies {
   private final Layout layout;
   private final Time time;
   private long dueNanos;
+  private String lastTrouble = "";
   private Optional<RecoveryKit> last = Optional.empty();
 
   public KitCopies(Layout layout, Time time) {
@@ -60,9 +61,13 @@ public final class KitCopies {
         key.get().write(layout.directory());
       }
       // Without the key, leave the kits unchanged: somebody may still know their passphrase.
-      return key.isPresent() && update(key.get());
+      boolean hasChanged = key.isPresent() && update(key.get());
+      lastTrouble = "";
+      return hasChanged;
     } catch (IOException e) {
-      LOG.warn("the recovery kits were not updated: {}", e.toString());
+      if (!e.toString().equals(lastTrouble))
+        LOG.warn("the recovery kits were not updated: {}", e.toString());
+      lastTrouble = e.toString();
       return false;
     }
   }

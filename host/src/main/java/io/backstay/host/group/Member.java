@@ -4,6 +4,7 @@ import io.backstay.client.status.HostFacts;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Peer;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -40,7 +41,9 @@ public record Member(String name, List<String> command) {
   private static Member server(Layout layout, Launch launch, String name, boolean test) {
     List<String> command = new ArrayList<>(launch.command());
     command.addAll(mark(layout, name));
-    command.addAll(List.of("--log-file", layout.log(name).toString()));
+    Layout seen = new GatewayUser(layout).seenBy(name);
+    Path log = seen.equals(layout) ? layout.log(name) : seen.ownLogs(name).resolve(name + ".log");
+    command.addAll(List.of("--log-file", log.toString()));
     if (test)
       command.addAll(
           List.of("--simulated-failures", layout.simulatedFailures().directory().toString()));
@@ -75,7 +78,12 @@ public record Member(String name, List<String> command) {
     return switch (name) {
       case SUPERVISOR -> List.of("server", "supervise", "--dir", layout.directory().toString());
       case TEMPORAL -> List.of("serve", layout.config(TEMPORAL).toString());
-      default -> List.of("server", "run", "--config", layout.config(name).toString());
+      default ->
+          List.of(
+              "server",
+              "run",
+              "--config",
+              new GatewayUser(layout).seenBy(name).config(name).toString());
     };
   }
 }

@@ -4,6 +4,7 @@ import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.authority.Signer;
 import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.worker.PayloadKey;
 import io.backstay.worker.TemporalAccess;
 import java.io.IOException;
@@ -55,7 +56,13 @@ public record OperatorFiles(String name, Path certificate, Path key, Path ca, Si
    * read-only access.
    */
   public static OperatorFiles ofServer(Layout layout, GroupFile group) {
-    return ofServer(layout, group.servers().getFirst().name());
+    // A gateway's certificate allows the least.
+    ServerRecord server =
+        group.servers().stream()
+            .filter(one -> one.role() != Role.GATEWAY)
+            .findFirst()
+            .orElse(group.servers().getFirst());
+    return ofServer(layout, server.name());
   }
 
   /**

@@ -3,6 +3,7 @@ package io.backstay.host.group;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -29,7 +30,9 @@ import java.util.stream.Stream;
  * <p>These servers own their directories, certificates and logs, so root never follows a link in
  * those directories. Everything else in the group's directory belongs to root.
  *
- * @param servers names of the servers that run as this user; empty if there are none
+ * <p>Gateways have a user of their own: see {@link GatewayUser}.
+ *
+ * @param servers names of the servers that do not run as root; empty if there are none
  */
 public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   public static final String NAME = "backstay";
@@ -38,18 +41,22 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   /** Directory of the packaged group. The server user often cannot access other locations. */
   private static final Path HOME = Path.of("/var/lib/backstay");
 
+  public static final Path PACKAGED_GROUP = HOME.resolve("group");
+
   private static final int OWNER_ONLY_FILE = 0600;
-  private static final int OWNER_ONLY = 0700;
-  private static final int ENTERED = 0710;
+  static final int OWNER_ONLY = 0700;
+  static final int ENTERED = 0710;
 
   /** Lets a server replace its own certificate in the directory, but not root's files. */
-  private static final int SHARED = 01770;
+  static final int SHARED = 01770;
 
   private static final int READ_BY_ALL = 0644;
   private static final int READ_BY_GROUP = 0640;
 
-  /** Needed because the web UI uses a port that only root can open (rule U1). */
+  /** The web UI and the console use ports that only root can open (rules U1, W1). */
   private static final String BIND_CAPABILITY = "net_bind_service";
+
+  private static final int FIRST_OPEN_PORT = 1024;
 
   /** Environment variables to keep: our own, and those that affect file names and times. */
   private static final Pattern KEPT = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
@@ -60,7 +67,8 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     boolean isOfPackage = HOME.equals(layout.directory().getParent()) && !group.test();
     if (!isOfPackage || !System.getProperty("user.name").equals(ROOT) || !exists()) return user;
     for (ServerRecord server : group.servers())
-      if (!needsRoot(server.role()) && user.reaches(layout.serverDirectory(server.name())))
+      if (server.role() == Role.GATEWAY
+          || (!needsRoot(server.role()) && user.reaches(layout.serverDirectory(server.name()))))
         servers.add(server.name());
     // Temporal runs as the same user as the catalog, because it reads the catalog's member list.
     if (group.temporal().embedded() && servers.contains(group.catalog().name()))
@@ -70,6 +78,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
 
   /** The unprivileged user that may run this server; empty if there is none. */
   public static Optional<String> of(Layout layout, String server) {
+    if (new GatewayUser(layout).runs(server)) return Optional.of(GatewayUser.NAME);
     return Files.isDirectory(layout.ownLogs(server)) ? Optional.of(NAME) : Optional.empty();
   }
 
@@ -88,17 +97,17 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
 
   private static boolean exists() {
     try {
-      its();
+      group(NAME);
       return true;
     } catch (IOException e) {
       return false;
     }
   }
 
-  private static GroupPrincipal its() throws IOException {
+  private static GroupPrincipal group(String name) throws IOException {
     return FileSystems.getDefault()
         .getUserPrincipalLookupService()
-        .lookupPrincipalByGroupName(NAME);
+        .lookupPrincipalByGroupName(name);
   }
 
   /** The directory may be on another disk, under a path accessible only to root. */
@@ -131,7 +140,9 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
       if (file.toString().endsWith(".crt")) setMode(file, READ_BY_ALL);
     Path uses = MachineFiles.ofServerUser();
     List<Path> paths = new ArrayList<>(List.of(uses));
-    for (String server : servers) paths.add(layout.ownLogs(server));
+    for (String server : servers)
+      if (isGateway(server)) new GatewayUser(layout).adopt(server);
+      else paths.add(layout.ownLogs(server));
     for (Path directory : paths) Files.createDirectories(directory);
     share(uses.getParent(), ENTERED);
     give(paths);
@@ -148,12 +159,16 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   }
 
   /** Only for files in directories owned by root. */
-  private static void setMode(Path file, int mode) throws IOException {
+  static void setMode(Path file, int mode) throws IOException {
     Files.setAttribute(file, "unix:mode", mode);
   }
 
   private static void share(Path file, int mode) throws IOException {
-    Files.getFileAttributeView(file, PosixFileAttributeView.class).setGroup(its());
+    share(file, NAME, mode);
+  }
+
+  static void share(Path file, String group, int mode) throws IOException {
+    Files.getFileAttributeView(file, PosixFileAttributeView.class).setGroup(group(group));
     setMode(file, mode);
   }
 
@@ -165,6 +180,10 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   public List<String> starting(Member member) throws IOException {
     String name = member.name();
     boolean isOwned = servers.contains(name);
+    if (isOwned && isGateway(name)) {
+      new GatewayUser(layout).prepare(name);
+      return as(name, member.command());
+    }
     if (isOwned) claim(name);
     Path directory =
         name.equals(Member.TEMPORAL) ? layout.temporal() : layout.serverDirectory(name);
@@ -184,6 +203,16 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
       if (Files.exists(file)) share(file, READ_BY_GROUP);
     }
     return as(name, member.command());
+  }
+
+  private boolean isGateway(String server) {
+    return group.servers(Role.GATEWAY).stream().anyMatch(one -> one.name().equals(server));
+  }
+
+  /** Passes renewed certificates on to a gateway that cannot read the originals. */
+  public void refresh(String gateway) throws IOException {
+    if (servers.contains(gateway) && Files.exists(layout.config(gateway)))
+      new GatewayUser(layout).refresh(gateway);
   }
 
   /** Writes the server's identity next to its configuration, which the server cannot do itself. */
@@ -208,10 +237,14 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
    * 'chown' never follows links while traversing a directory, even if the directory changes
    * concurrently. Debian's kernel forbids hard links to other users' files.
    */
-  private static void give(String user, List<Path> files) throws IOException {
+  static void give(String user, List<Path> files) throws IOException {
     List<String> command =
         new ArrayList<>(List.of("chown", "-R", "-P", "-h", user + ":" + user, "--"));
     files.forEach(file -> command.add(file.toString()));
+    run(command);
+  }
+
+  static void run(List<String> command) throws IOException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     byte[] said = process.getInputStream().readAllBytes();
     try {
@@ -224,15 +257,16 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
   }
 
   /** Wraps the command to run as this user. Keeps only our own environment settings. */
-  public List<String> as(String server, List<String> command) {
+  public List<String> as(String server, List<String> command) throws IOException {
     if (!servers.contains(server)) return command;
-    String rights = server.equals(Member.TEMPORAL) ? "-all,+" + BIND_CAPABILITY : "-all";
+    String user = isGateway(server) ? GatewayUser.NAME : NAME;
+    String rights = needsLowPort(server) ? "-all,+" + BIND_CAPABILITY : "-all";
     List<String> words =
         new ArrayList<>(
             List.of(
                 "setpriv",
-                "--reuid=" + NAME,
-                "--regid=" + NAME,
+                "--reuid=" + user,
+                "--regid=" + user,
                 "--clear-groups",
                 "--no-new-privs",
                 "--bounding-set=" + rights,
@@ -240,10 +274,20 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
                 "--ambient-caps=" + rights,
                 "--reset-env",
                 "env"));
+    if (isGateway(server)) words.add("--chdir=/");
     System.getenv()
         .forEach((name, value) -> {
           if (KEPT.matcher(name).matches()) words.add(name + "=" + value);
         });
     return Stream.concat(words.stream(), command.stream()).toList();
+  }
+
+  /** Reads the gateway's configuration, because 'up' may have changed the console's address. */
+  private boolean needsLowPort(String server) throws IOException {
+    if (!isGateway(server)) return server.equals(Member.TEMPORAL);
+    return ServerConfig.read(layout.config(server))
+        .web()
+        .filter(web -> GroupFile.port(web.listen()) < FIRST_OPEN_PORT)
+        .isPresent();
   }
 }

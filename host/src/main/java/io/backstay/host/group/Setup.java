@@ -85,6 +85,17 @@ public final class Setup implements Closeable {
     T start(String address, TemporalAccess.Member identity) throws IOException;
   }
 
+  /** Refuses console options that cannot work. Changes nothing. */
+  public void requireConsole(GroupOptions options) throws IOException, RefusedException {
+    if (options.console().isEmpty()) return;
+    List<WebAddress> current =
+        layout.exists() ? List.copyOf(GroupFile.read(layout).consoles().values()) : List.of();
+    Map<Role, Integer> wished = layout.exists() ? options.servers() : options.serversOfNewGroup();
+    options
+        .console()
+        .requireUsable(wished.getOrDefault(Role.GATEWAY, current.size()), current, time.now());
+  }
+
   /** Whether {@link #make} would add servers to an existing group. */
   public boolean wouldAdd(GroupOptions options) throws IOException, RefusedException {
     return layout.exists() && !lacking(GroupFile.read(layout), options).isEmpty();
@@ -302,15 +313,16 @@ public final class Setup implements Closeable {
     Set<Integer> own = group.ports();
     IntPredicate usable = port -> !own.contains(port) && free.test(port);
     Map<String, WebAddress> consoles = new TreeMap<>();
-    for (ServerRecord gateway : group.servers(Role.GATEWAY)) {
-      WebAddress current = group.consoles().get(gateway.name());
+    for (String gateway :
+        group.servers(Role.GATEWAY).stream().map(ServerRecord::name).sorted().toList()) {
+      WebAddress current = group.consoles().get(gateway);
       if (current == null) {
         Optional<Integer> port = rootPort(usable);
         current =
             new WebAddress(
                 GroupFile.LOOPBACK + (port.isPresent() ? port.get() : claim(1, usable).getFirst()));
       }
-      consoles.put(gateway.name(), options.applyTo(current, consoles.size()));
+      consoles.put(gateway, options.applyTo(current, consoles.size()));
     }
     GroupFile changed = group.withConsoles(consoles);
     if (!changed.equals(group)) changed.write(layout);

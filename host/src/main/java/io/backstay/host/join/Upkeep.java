@@ -9,6 +9,7 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.Group;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.pki.CertificateAuthority;
@@ -61,7 +62,9 @@ public final class Upkeep {
         Optional<X509Certificate> next = authority.next(connection.certificate(group, server));
         if (next.isPresent())
           send(servers, server, new Command.RenewCertificate(Bytes.of(Pem.of(next.get()))));
-        if (kit.isPresent()) send(servers, server, new Command.KeepKit(kit.get()));
+        // A gateway faces the network, and a stolen kit allows guessing the passphrase offline.
+        if (kit.isPresent() && server.role() != Role.GATEWAY)
+          send(servers, server, new Command.KeepKit(kit.get()));
       } catch (IOException e) {
         LOG.warn("{} on {} is unreachable: {}", server.name(), server.node(), e.getMessage());
       } catch (RefusedException e) {

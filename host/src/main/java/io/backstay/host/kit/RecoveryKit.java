@@ -9,6 +9,7 @@ import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -74,6 +75,8 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
         for (Path file : all.filter(RecoveryKit::isKept).toList())
           if (!isShared || !Files.isSymbolicLink(file))
             files.put(group.relativize(file).toString(), KeptFile.read(file));
+      } catch (UncheckedIOException e) {
+        throw e.getCause(); // A file vanished during the walk.
       }
     }
     return new RecoveryKit(now, files);

@@ -22,6 +22,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.WebAddress;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Protocol;
@@ -105,11 +106,15 @@ public final class Group {
     layout.make();
     try (DirectoryLock change = takeChange(say);
         Setup setup = new Setup(layout, time)) {
+      setup.requireConsole(options);
       if (setup.wouldMove(options) && lives(GroupFile.read(layout))) throw stillRuns();
       // The old supervisor knows only the existing servers. Stop it before the group changes, so
       // that no supervisor ever manages fewer servers than the group has. The servers keep running.
       if (setup.wouldAdd(options) || isSupervisorOld()) endSupervisor(say);
+      Map<String, WebAddress> consoles =
+          layout.exists() ? GroupFile.read(layout).consoles() : Map.of();
       GroupFile group = setup.make(options);
+      stopMovedGateways(consoles, group, say);
       new MachineCertificates(layout, group).requireValid(time.now());
       Optional<LostCatalog.Lost> lost = new LostCatalog(layout, group).look();
       if (lost.isPresent()) throw new RefusedException(lost.get().why());
@@ -131,8 +136,45 @@ public final class Group {
       Set<String> absent = stoppedByTest(say);
       absent.addAll(missing.keySet());
       awaitServing(group, absent, opening, say);
+      awaitGateways(group, absent, options, opening, say);
       if (!missing.isEmpty()) throw new RefusedException(missing.values().iterator().next());
       return group;
+    }
+  }
+
+  /** The supervisor restarts them at their new addresses. */
+  private void stopMovedGateways(
+      Map<String, WebAddress> before, GroupFile group, Consumer<String> say)
+      throws InterruptedException {
+    List<String> moved =
+        before.keySet().stream()
+            .filter(name -> !before.get(name).equals(group.consoles().get(name)))
+            .toList();
+    if (!moved.isEmpty()) new Stop(processes, time).inOrder(moved, say);
+  }
+
+  /**
+   * Backups and recoveries do not need the console. A gateway that cannot start, for example
+   * because its TLS files are gone, is therefore an error only if the console's address was being
+   * set.
+   */
+  private void awaitGateways(
+      GroupFile group,
+      Set<String> absent,
+      GroupOptions options,
+      Opening opening,
+      Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    for (ServerRecord gateway : group.servers(Role.GATEWAY)) {
+      if (absent.contains(gateway.name())) continue;
+      try {
+        Readiness.gateway(layout, group, gateway, opening, time, say);
+      } catch (RefusedException e) {
+        if (!options.console().isEmpty()) throw e;
+        say.accept(
+            "the console is not available: %s: %s"
+                .formatted(e.refusal().message(), e.refusal().found()));
+      }
     }
   }
 
@@ -396,7 +438,9 @@ public final class Group {
       throws IOException, InterruptedException, RefusedException {
     GroupFile started =
         group.with(
-            group.servers().stream().filter(server -> !missing.contains(server.name())).toList());
+            group.servers().stream()
+                .filter(server -> server.role() != Role.GATEWAY && !missing.contains(server.name()))
+                .toList());
     if (!group.isOfFirstHost()) {
       // The first host may be down, or may not know these servers yet.
       Readiness.reachable(layout, started, opening, time, say);

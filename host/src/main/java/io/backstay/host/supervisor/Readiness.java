@@ -38,7 +38,11 @@ final class Readiness {
 
   private static final Duration LOOK_EVERY = Duration.ofMillis(50);
 
-  private record Check(String name, Attempt attempt) {
+  private record Check(String name, Attempt attempt, boolean waitsForRestart) {
+    Check(String name, Attempt attempt) {
+      this(name, attempt, true);
+    }
+
     interface Attempt {
       void make() throws IOException, InterruptedException;
     }
@@ -77,6 +81,24 @@ final class Readiness {
                                 group, server.withAddress(local(group, server)))))
                 .toList(),
             say);
+  }
+
+  /** Gives up as soon as the gateway exits, instead of waiting for its restarts. */
+  static void gateway(
+      Layout layout,
+      GroupFile group,
+      ServerRecord gateway,
+      Group.Opening opening,
+      Time time,
+      Consumer<String> say)
+      throws RefusedException, InterruptedException, IOException {
+    Readiness readiness =
+        new Readiness(layout, group, opening.servers(group), () -> opening.runs(group), time);
+    Check.Attempt attempt =
+        group.isOfFirstHost()
+            ? () -> readiness.describe(gateway)
+            : () -> opening.requireReachable(group, gateway.withAddress(local(group, gateway)));
+    readiness.await(List.of(new Check(gateway.name(), attempt, false)), say);
   }
 
   private static String local(GroupFile group, ServerRecord server) {
@@ -132,7 +154,12 @@ final class Readiness {
         say.accept(check.name() + " is ready");
       } catch (IOException e) {
         Optional<String> words = new LastOutput(layout).since(begun, check.name());
-        if (time.nanos() - deadline > 0) throw late(check, words, e);
+        if (time.nanos() - deadline > 0)
+          throw failed(check, "is not ready after %d s".formatted(MAX.toSeconds()), words, e);
+        if (words.isPresent()
+            && !check.waitsForRestart()
+            && new Processes(layout, ProcessTable.ofThisMachine()).find(check.name()).isEmpty())
+          throw failed(check, "does not start", words, e);
         if (words.isPresent()) requireStartable(check.name());
         // The supervisor will restart the process, but that rarely helps, so report the reason now.
         if (words.isPresent() && !check.name().equals(Member.TEMPORAL) && ended.add(check.name()))
@@ -155,11 +182,10 @@ final class Readiness {
     }
   }
 
-  private RefusedException late(Check check, Optional<String> words, IOException last) {
+  private RefusedException failed(
+      Check check, String how, Optional<String> words, IOException last) {
     return new RefusedException(
-        Refusal.of(
-                RefusalCode.UNREACHABLE,
-                "%s is not ready after %d s".formatted(check.name(), MAX.toSeconds()))
+        Refusal.of(RefusalCode.UNREACHABLE, check.name() + " " + how)
             .attempted("start the group in " + layout.directory())
             .found(
                 words

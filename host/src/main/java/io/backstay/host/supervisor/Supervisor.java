@@ -9,14 +9,19 @@ import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.TemporalServer;
 import io.backstay.model.Refusal;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +45,10 @@ public final class Supervisor {
   /** Changes to the group are sent immediately, without waiting for this interval. */
   private static final Duration UPKEEP_EVERY = Duration.ofHours(1);
 
+  private static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
+
   private final Layout layout;
+  private final boolean isDefaultDirectory;
 
   private final Launch launch;
   private final Optional<Long> onlyWhile;
@@ -49,10 +57,17 @@ public final class Supervisor {
   private final Time time;
 
   /**
+   * @param isDefaultDirectory whether commands find the group without {@code --dir}
    * @param onlyWhile stop the group when this process exits
    */
-  public Supervisor(Layout layout, Launch launch, Optional<Long> onlyWhile, Time time) {
+  public Supervisor(
+      Layout layout,
+      boolean isDefaultDirectory,
+      Launch launch,
+      Optional<Long> onlyWhile,
+      Time time) {
     this.layout = layout;
+    this.isDefaultDirectory = isDefaultDirectory;
     this.launch = launch;
     this.onlyWhile = onlyWhile;
     this.processes = new Processes(layout, table);
@@ -117,26 +132,49 @@ public final class Supervisor {
     MovedCatalog catalog = new MovedCatalog(layout, new Stop(processes, time), time);
     SideProcess notifications =
         side("notify", NOTIFY_EVERY, () -> Files.exists(layout.notifications()), "notify", "send");
+    List<Chore> chores = new ArrayList<>();
+    BiConsumer<String, Chore.Task> add = (name, task) -> chores.add(new Chore(name, task, time));
+    for (ProcessKeeper keeper : keepers)
+      add.accept(
+          "keep %s running".formatted(keeper.name()),
+          () -> {
+            if (!isRemoved(keeper.name())) keeper.look();
+          });
+    if (group.isOfFirstHost()) {
+      add.accept("renew the certificates", renewal::look);
+      add.accept(
+          "update the recovery kits",
+          () -> {
+            if (kits.look()) upkeep.hurry();
+          });
+      add.accept("admit invited hosts", invitations::look);
+      add.accept("update the other hosts", upkeep::look);
+    } else add.accept("follow the catalog", catalog::look);
+    add.accept("keep disk space in reserve", room::look);
+    add.accept("send notifications", notifications::look);
+    add.accept("rotate the output files", () -> PrintedFiles.rotate(layout));
+    for (ServerRecord gateway : group.servers(Role.GATEWAY))
+      add.accept(
+          "update the files of " + gateway.name(),
+          every(REFRESH_EVERY, () -> user.refresh(gateway.name())));
+    Thread reporter =
+        time.fork("host reports", new HostReporter(layout, group, isDefaultDirectory, time)::run);
     while (onlyWhile.isEmpty() || other.filter(table::alive).isPresent()) {
-      try {
-        for (ProcessKeeper keeper : keepers) if (!isRemoved(keeper.name())) keeper.look();
-        if (group.isOfFirstHost()) {
-          renewal.look();
-          if (kits.look()) upkeep.hurry();
-          invitations.look();
-          upkeep.look();
-        } else catalog.look();
-        room.look();
-        notifications.look();
-        PrintedFiles.rotate(layout);
-      } catch (RuntimeException e) {
-        // Such as a file that vanishes during a directory walk. Nothing restarts the supervisor.
-        LOG.error("a check failed, and will be repeated", e);
-      }
+      for (Chore chore : chores) chore.run();
       time.sleep(LOOK_EVERY);
     }
+    reporter.interrupt();
     LOG.info("process {} exited: stopping the group", onlyWhile.get());
     new Stop(processes, time).inOrder(Member.stopOrder(group), LOG::info);
+  }
+
+  private Chore.Task every(Duration interval, Chore.Task task) {
+    AtomicLong dueNanos = new AtomicLong(time.nanos() + interval.toNanos());
+    return () -> {
+      if (time.nanos() - dueNanos.get() < 0) return;
+      dueNanos.set(time.nanos() + interval.toNanos());
+      task.run();
+    };
   }
 
   private SideProcess side(

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -52,6 +53,16 @@ public final class Libvirt {
     List<VirtualMachine> machines = new ArrayList<>();
     for (String uuid : uuids()) machine(uuid).ifPresent(machines::add);
     return machines;
+  }
+
+  /** The names of all VMs by UUID. Needs only one call, however many VMs there are. */
+  public Map<String, String> names() throws IOException {
+    Map<String, String> names = new TreeMap<>();
+    for (String line : virsh("list", "--all", "--uuid", "--name").lines().toList()) {
+      String[] words = line.strip().split("\\s+", 2);
+      if (words.length == 2) names.put(words[0], words[1]);
+    }
+    return names;
   }
 
   /** Empty if the host has no such VM. */

@@ -1,0 +1,173 @@
+package io.backstay.host.group;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.device.SmallFile;
+import io.backstay.model.RefusedException;
+import io.backstay.pki.CertificateFiles;
+import io.backstay.server.OperatorKeys;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.UserPrincipal;
+import java.nio.file.attribute.UserPrincipalNotFoundException;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The system user for the gateways of a packaged group (rule W1). A gateway faces the network, so
+ * unlike {@link ServerUser}, this user cannot even enter the group's directory. Instead, the
+ * supervisor keeps copies of the few files that a gateway needs in a second directory with the same
+ * layout. The gateway's own directory and its log are there too; the group's directory links to
+ * them.
+ */
+record GatewayUser(Layout layout) {
+  static final String NAME = "backstay-gateway";
+
+  private static final Path HOME = Path.of("/var/lib", NAME);
+
+  private static final int COPY_BYTES_MAX = 1 << 20;
+
+  /** Whether the server is a gateway that runs as this user. */
+  boolean runs(String server) {
+    return isLink(layout.ownLogs(server), copies().ownLogs(server));
+  }
+
+  /** The directory that the server's process reads. */
+  Layout seenBy(String server) {
+    return runs(server) ? copies() : layout;
+  }
+
+  Layout copies() {
+    return new Layout(HOME.resolve(layout.directory().getFileName()));
+  }
+
+  private static boolean isLink(Path link, Path target) {
+    try {
+      return Files.isSymbolicLink(link) && Files.readSymbolicLink(link).equals(target);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Makes {@link #runs} true for the gateway. */
+  void adopt(String gateway) throws IOException {
+    if (runs(gateway)) return;
+    remove(layout.ownLogs(gateway));
+    Files.createSymbolicLink(layout.ownLogs(gateway), copies().ownLogs(gateway));
+  }
+
+  /** Creates whatever the gateway needs to start. */
+  void prepare(String gateway) throws IOException {
+    Layout copies = copies();
+    Path directory = copies.serverDirectory(gateway);
+    Path logs = copies.ownLogs(gateway);
+    for (Path entered :
+        List.of(
+            HOME,
+            copies.directory(),
+            copies.authority(),
+            copies.config(gateway).getParent(),
+            copies.servers(),
+            logs.getParent())) share(entered, ServerUser.ENTERED);
+    share(copies.certificates(), ServerUser.SHARED);
+    Path original = layout.serverDirectory(gateway);
+    if (!isLink(original, directory)) {
+      // Anything found here is left over from an earlier group.
+      remove(directory);
+      Path operators = original.resolve(OperatorKeys.FILE);
+      Files.createDirectory(directory);
+      if (Files.exists(operators))
+        SmallFile.replace(directory.resolve(OperatorKeys.FILE), SmallFile.read(operators));
+      remove(original);
+      Files.createSymbolicLink(original, directory);
+    }
+    for (Path own : List.of(directory, logs))
+      ServerUser.setMode(Files.createDirectories(own), ServerUser.OWNER_ONLY);
+    ServerUser.give(NAME, List.of(directory, logs));
+    refresh(gateway);
+  }
+
+  /** Updates the copies, because certificates are renewed while the gateway is running. */
+  void refresh(String gateway) throws IOException {
+    Layout copies = copies();
+    Path ca = layout.authority().resolve("ca.crt");
+    Path certificate = layout.certificates().resolve(gateway + ".crt");
+    Path key = layout.certificates().resolve(gateway + ".key");
+    takeRenewed(copyOf(certificate), certificate, ca);
+    ObjectNode config =
+        (ObjectNode) Cbor.json().readTree(Files.readAllBytes(layout.config(gateway)));
+    config.put("directory", copies.serverDirectory(gateway).toString());
+    config.put("caFile", write(copyOf(ca), Files.readAllBytes(ca)));
+    config.put("certificateFile", write(copyOf(certificate), SmallFile.read(certificate)));
+    config.put("keyFile", write(copyOf(key), SmallFile.read(key)));
+    // The administrator's TLS key is usually readable only by root.
+    if (config.path("web").path("tls") instanceof ObjectNode tls)
+      for (String field : List.of("certificateFile", "keyFile")) {
+        Path copy =
+            copies
+                .config(gateway)
+                .resolveSibling("%s-console-%s.pem".formatted(gateway, field.replace("File", "")));
+        tls.put(field, write(copy, Files.readAllBytes(Path.of(tls.path(field).asText()))));
+      }
+    write(
+        copies.config(gateway),
+        Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
+  }
+
+  /** On a joined host, the gateway itself receives its renewed certificate (rule N5). */
+  private static void takeRenewed(Path copy, Path original, Path ca) throws IOException {
+    byte[] renewed = content(copy);
+    if (renewed.length == 0 || Arrays.equals(renewed, SmallFile.read(original))) return;
+    try {
+      CertificateFiles.renew(original, ca, renewed);
+    } catch (RefusedException | IOException e) {
+      // The copy is older than the original, or forged. Either way it is replaced.
+    }
+  }
+
+  private Path copyOf(Path file) {
+    return copies().directory().resolve(layout.directory().relativize(file));
+  }
+
+  /** The gateway can replace its copies with anything, such as a pipe or a huge file. */
+  private static byte[] content(Path copy) throws IOException {
+    if (!Files.isRegularFile(copy, LinkOption.NOFOLLOW_LINKS)) return new byte[0];
+    // Opening for writing too never blocks, even if the file has just become a pipe.
+    try (FileChannel file =
+        FileChannel.open(
+            copy, StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
+      ByteBuffer content = ByteBuffer.allocate((int) Math.min(file.size(), COPY_BYTES_MAX));
+      if (content.hasRemaining()) file.read(content);
+      return content.array();
+    }
+  }
+
+  private static String write(Path copy, byte[] content) throws IOException {
+    if (!Arrays.equals(content(copy), content)) SmallFile.replace(copy, content);
+    UserPrincipal user =
+        copy.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(NAME);
+    Files.getFileAttributeView(copy, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+        .setOwner(user);
+    return copy.toString();
+  }
+
+  private static void share(Path directory, int mode) throws IOException {
+    try {
+      ServerUser.share(Files.createDirectories(directory), NAME, mode);
+    } catch (UserPrincipalNotFoundException e) {
+      throw new IOException(
+          "there is no user %s; to create it: dpkg-reconfigure backstay".formatted(NAME), e);
+    }
+  }
+
+  /** 'rm' never follows links, even if the directory changes concurrently. */
+  private static void remove(Path file) throws IOException {
+    ServerUser.run(List.of("rm", "-rf", "--one-file-system", "--", file.toString()));
+  }
+}

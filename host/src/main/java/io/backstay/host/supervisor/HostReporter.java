@@ -1,0 +1,159 @@
+package io.backstay.host.supervisor;
+
+import io.backstay.client.status.HostReport;
+import io.backstay.device.Tools;
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.connection.LocalProbe;
+import io.backstay.host.group.CatalogCopies;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Layout;
+import io.backstay.host.vm.Libvirt;
+import io.backstay.model.Bytes;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.Servers;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells all gateways what only this host knows (rule W4). It runs on threads of its own, so that a
+ * hung gateway or libvirt never delays the supervisor or the reports to other gateways. In a group
+ * without gateways, it opens no connection and inspects nothing.
+ */
+final class HostReporter {
+  private static final Duration MACHINES_EVERY = Duration.ofMinutes(1);
+
+  /** The servers of a new group need a moment to start. */
+  private static final Duration FIRST_AFTER = Duration.ofSeconds(5);
+
+  private static final Logger LOG = LoggerFactory.getLogger(HostReporter.class);
+
+  private final Layout layout;
+  private final boolean isDefaultDirectory;
+  private final Time time;
+  private final Tools tools = new Tools(System.getenv().getOrDefault("PATH", ""));
+  private final Map<String, Thread> sending = new HashMap<>();
+
+  /** The gateways that did not receive the last report. */
+  private final Set<String> missed = ConcurrentHashMap.newKeySet();
+
+  private GroupFile lastRead;
+  private Optional<GroupConnection> connection = Optional.empty();
+  private Optional<Thread> listing = Optional.empty();
+  private volatile Map<String, String> machines = Map.of();
+
+  HostReporter(Layout layout, GroupFile group, boolean isDefaultDirectory, Time time) {
+    this.lastRead = group;
+    this.layout = layout;
+    this.isDefaultDirectory = isDefaultDirectory;
+    this.time = time;
+  }
+
+  /** Runs until it is interrupted. */
+  void run() {
+    Chore reporting = new Chore("report to the gateways", this::report, time);
+    try {
+      time.sleep(FIRST_AFTER);
+      while (true) {
+        reporting.run();
+        time.sleep(HostReport.EVERY);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      listing.ifPresent(Thread::interrupt);
+      disconnect();
+    }
+  }
+
+  private void report() throws IOException {
+    GroupFile group = currentGroup();
+    List<String> gateways = gateways(group);
+    sending.keySet().retainAll(gateways);
+    missed.retainAll(gateways);
+    // Start afresh if nobody is listening: the catalog may have moved, or may have been replaced.
+    if (missed.size() == gateways.size()) disconnect();
+    if (gateways.isEmpty()) return;
+    if (listing.isEmpty()) listing = Optional.of(time.fork("list machines", this::listMachines));
+    HostReport report =
+        new HostReport(
+            group.node(),
+            layout.directory().toString(),
+            isDefaultDirectory,
+            new LocalProbe(layout, group).facts(time.now()),
+            machines);
+    Command command = new Command.ReportHost(Bytes.of(Cbor.write(report)));
+    if (connection.isEmpty()) connection = Optional.of(new GroupConnection(layout, time));
+    Servers servers = connection.get().servers(group);
+    for (String gateway : gateways)
+      if (!sending.containsKey(gateway) || !sending.get(gateway).isAlive())
+        sending.put(
+            gateway, time.fork("report to " + gateway, () -> send(servers, gateway, command)));
+  }
+
+  /** A damaged group file is itself worth reporting. */
+  private GroupFile currentGroup() {
+    try {
+      lastRead = GroupFile.read(layout);
+    } catch (IOException e) {
+      LOG.debug("using the group file as last read: {}", e.toString());
+    }
+    return lastRead;
+  }
+
+  /** Uses only local files. The servers keep their copies of the catalog up to date. */
+  private List<String> gateways(GroupFile group) throws IOException {
+    Optional<CatalogCopies.Found> copy =
+        group.hosts().isPresent()
+            ? new CatalogCopies(layout, group.group()).newest()
+            : Optional.empty();
+    return copy.map(found -> found.copy().records().servers()).orElse(group.servers()).stream()
+        .filter(server -> server.role() == Role.GATEWAY)
+        .map(ServerRecord::name)
+        .toList();
+  }
+
+  private void send(Servers servers, String gateway, Command report) {
+    try {
+      servers.tell(gateway, report);
+      if (missed.remove(gateway)) LOG.info("{} receives this host's reports", gateway);
+    } catch (IOException | RefusedException e) {
+      if (missed.add(gateway))
+        LOG.warn("{} does not receive this host's reports: {}", gateway, e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void listMachines() {
+    try {
+      while (true) {
+        try {
+          if (tools.has(Libvirt.PROGRAM)) machines = new Libvirt(tools).names();
+        } catch (IOException e) {
+          LOG.debug("libvirt does not list its machines: {}", e.getMessage());
+        }
+        time.sleep(MACHINES_EVERY);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void disconnect() {
+    connection.ifPresent(GroupConnection::close);
+    connection = Optional.empty();
+  }
+}
