@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.cli.terminal.Schema;
+import io.backstay.gateway.api.Api;
+import io.backstay.gateway.http.Route;
 import io.backstay.host.group.GroupFile;
-import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
 import io.backstay.twin.Extra;
@@ -27,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -165,14 +169,78 @@ class ServingCommandsTest {
     return "backstay_nbd_%s\\{.*%s.*volume=\"vol2\".*\\} %s".formatted(name, tag, value);
   }
 
-  private String metrics() throws Exception {
-    String address =
-        GroupFile.read(group.layout()).servers(Role.STORAGE).getFirst().metricsAddress();
-    try (HttpClient http = HttpClient.newHttpClient()) {
-      URI uri = URI.create("http://" + address + "/metrics");
-      HttpRequest request = HttpRequest.newBuilder(uri).build();
-      return http.send(request, HttpResponse.BodyHandlers.ofString()).body();
+  /** The metrics of all servers. */
+  private String metrics() {
+    try {
+      StringBuilder all = new StringBuilder();
+      for (ServerRecord server : GroupFile.read(group.layout()).servers())
+        all.append(
+            get(
+                HttpRequest.newBuilder(
+                    URI.create("http://" + server.metricsAddress() + "/metrics"))));
+      return all.toString();
+    } catch (IOException e) {
+      throw new AssertionError(e);
     }
+  }
+
+  private static String get(HttpRequest.Builder request) {
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      return http.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Rules W7 and W8. One test, because the backup takes most of the time. */
+  @Test
+  void theMetricsAndTheApiMatchTheirDescriptions() throws Exception {
+    add("seen", "--size", "16M");
+    group.succeed("backup", "full", "seen");
+    try (RawClient client = connect("seen")) {
+      client.store(0, new byte[512]);
+    }
+    group.succeed("verify", "seen", "--source");
+
+    LiveGroup.await(
+        "the meters are refreshed", () -> metrics().contains("backstay_proven_age_seconds{"));
+    MonitoringFiles.assertExposedBy(metrics());
+
+    String token =
+        group.backstay("console", "token").fitting("console-token").path("token").asText();
+    String origin = GroupFile.read(group.layout()).consoles().get("g0").origin();
+    Function<String, String> api =
+        path ->
+            get(
+                HttpRequest.newBuilder(URI.create(origin + Route.PREFIX + path))
+                    .header("Authorization", "Bearer " + token));
+    LiveGroup.await("the next survey", () -> api.apply("/volumes").contains("\"seen\""));
+    for (Route route : Api.ROUTES) {
+      if (route.access() != Route.Access.SEE
+          || route.result().contains("/")
+          || route.parameters().stream().anyMatch(Route.Parameter::required)) continue;
+      JsonNode answer = Cbor.json().readTree(api.apply(route.path().replace("{volume}", "seen")));
+      assertThat(Schema.of(route.result()).misfits(answer))
+          .as("%s: %s", route.path(), answer)
+          .isEmpty();
+    }
+
+    JsonNode first =
+        Cbor.json().readTree(api.apply("/volumes/seen/points?after=-1&limit=1")).get(0);
+    String at = first.path("time").asText();
+    JsonNode chosen = Cbor.json().readTree(api.apply("/volumes/seen/point?at=" + at));
+    JsonNode restored =
+        group.succeed(
+            "restore",
+            "seen",
+            "--at",
+            at,
+            "--to",
+            directory.resolve("seen").toString(),
+            "--dry-run");
+    assertThat(chosen.at("/point/gid"))
+        .isEqualTo(first.get("gid"))
+        .isEqualTo(restored.findValue("gid"));
   }
 
   private JsonNode set(String volume, String... settings) {

@@ -152,6 +152,7 @@ class LateVolumesTest {
     Map<String, Double> late = new HashMap<>();
     metrics
         .find("backstay.schedule.late")
+        .tagKeys("volume")
         .gauges()
         .forEach(one -> late.put(one.getId().getTag("schedule"), one.value()));
     return late;

@@ -107,7 +107,7 @@ class SchemasTest {
     assertThat(file).as("run SchemasTest with -Dbackstay.write=true").hasContent(text(made));
   }
 
-  /** Rule W7. {@code GatewayAnswers} checks that the real answers fit these schemas. */
+  /** Rule W7. {@code ServingCommandsTest} checks that the real answers fit these schemas. */
   @Test
   void aRouteThatMirrorsACommandHasItsSchema() {
     Pattern sameAs = Pattern.compile("The same as 'backstay ([a-z ]+)'.*");

@@ -1,0 +1,21 @@
+package io.backstay.cli;
+
+import io.backstay.nbd.NbdTools;
+import io.backstay.twin.Slow;
+import org.junit.jupiter.api.Test;
+
+/** {@link ServingCommandsTest} checks that real servers expose the metrics that the rules use. */
+@Slow
+class AlertRulesTest {
+  @Test
+  void promtoolAcceptsTheRulesAndTheirUnitTestsPass() throws Exception {
+    NbdTools.need("promtool");
+
+    NbdTools.run("promtool", "check", "config", file("prometheus.yml"));
+    NbdTools.run("promtool", "test", "rules", file("alerts-test.yml"));
+  }
+
+  private static String file(String name) {
+    return MonitoringFiles.DIRECTORY.resolve(name).toString();
+  }
+}

@@ -1,0 +1,76 @@
+package io.backstay.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Checks the alert rules and the dashboard in deployment/monitoring against real metrics. */
+final class MonitoringFiles {
+  static final Path DIRECTORY =
+      Path.of(System.getProperty("backstay.root", ".."), "deployment/monitoring");
+
+  /** Exists only while a volume is late. {@code LateVolumesTest} checks its name and labels. */
+  private static final String LATE =
+      "backstay_schedule_late_seconds{group=\"\",schedule=\"\",volume=\"\"} 1";
+
+  private static final Pattern METRIC = Pattern.compile("\\b((?:backstay|process|jvm)_\\w+)");
+  private static final Pattern MATCHER = Pattern.compile("(\\w+)(?:=~?|!~|!=)\"");
+
+  /** Label names in groupings, templates, legends and dashboard variables. */
+  private static final Pattern LABELS =
+      Pattern.compile(
+          "(?:\\b(?:by|on) \\(|\\$labels\\.|\\{\\{|label_values\\(.*, )(\\w+(?:, \\w+)*)");
+
+  private MonitoringFiles() {}
+
+  /**
+   * @param scraped the metrics of all servers of a group, in the text format of Prometheus
+   */
+  static void assertExposedBy(String scraped) throws IOException {
+    Map<String, Set<String>> exposed = new HashMap<>();
+    for (String line : (scraped + LATE).lines().filter(one -> !one.startsWith("#")).toList())
+      exposed
+          .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
+          .addAll(find(MATCHER, line).toList());
+
+    for (String query : queries()) {
+      List<String> labels =
+          Stream.concat(
+                  find(MATCHER, query),
+                  find(LABELS, query).flatMap(names -> Stream.of(names.split(", "))))
+              .toList();
+      for (String metric : find(METRIC, query).toList()) {
+        assertThat(exposed.keySet()).as(query).contains(metric);
+        assertThat(labels).as("labels of %s in %s", metric, query).isSubsetOf(exposed.get(metric));
+      }
+    }
+  }
+
+  /** Each alert rule with its annotations, and each query of the dashboard with its legend. */
+  private static List<String> queries() throws IOException {
+    List<String> queries =
+        new ArrayList<>(
+            List.of(Files.readString(DIRECTORY.resolve("alerts.yml")).split("- alert:")));
+    JsonNode dashboard = Cbor.json().readTree(DIRECTORY.resolve("dashboard.json").toFile());
+    for (JsonNode target : dashboard.findParents("expr"))
+      queries.add(target.get("expr").asText() + " " + target.get("legendFormat").asText());
+    queries.addAll(dashboard.findValuesAsText("query"));
+    return queries;
+  }
+
+  private static Stream<String> find(Pattern pattern, String text) {
+    return pattern.matcher(text).results().map(match -> match.group(1));
+  }
+}

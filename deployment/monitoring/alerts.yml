@@ -1,0 +1,174 @@
+# Prometheus alert rules for Backstay. To test changes: promtool test rules alerts-test.yml
+# Names with "~" are deleted or quarantined copies of volumes, which are not backed up.
+groups:
+  - name: backstay-volumes
+    rules:
+      # The limits are those of "backstay check". A volume counts as continuous for a day after its storage
+      # server last said so, because that server may be the one that failed.
+      - alert: BackstayContinuousBackupLate
+        expr: |
+          min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 900
+          and on (group, volume)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_given_up == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The newest restorable state of {{ $labels.volume }} is {{ $value | humanizeDuration }} old'
+          description: 'To see where the data waits, run: backstay volume show {{ $labels.volume }}'
+
+      - alert: BackstayContinuousBackupStopped
+        expr: |
+          min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 3600
+          and on (group, volume)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_given_up == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The newest restorable state of {{ $labels.volume }} is {{ $value | humanizeDuration }} old'
+          description: 'Run: backstay doctor'
+
+      # These two rules assume daily backups. Exclude volumes that are backed up less often.
+      - alert: BackstayBackupLate
+        expr: min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The newest restore point of {{ $labels.volume }} is {{ $value | humanizeDuration }} old'
+          description: 'To see why, run: backstay run list'
+
+      - alert: BackstayBackupMissed
+        expr: min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 50 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The newest restore point of {{ $labels.volume }} is {{ $value | humanizeDuration }} old'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayNoRestorePoint
+        expr: |
+          max by (group, volume) (backstay_volume_stored_bytes{volume!~".*~.*"})
+          unless on (group, volume) backstay_restorable_age_seconds
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: 'No archive can restore {{ $labels.volume }}'
+          description: 'Unless its first backup is still running, run: backstay doctor'
+
+      - alert: BackstayScheduleLate
+        expr: max by (group, volume, schedule) (backstay_schedule_late_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The schedule {{ $labels.schedule }} is {{ $value | humanizeDuration }} late for {{ $labels.volume }}'
+          description: 'Run: backstay schedule list'
+
+      - alert: BackstayLogDiscarded
+        expr: backstay_log_given_up == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The log of {{ $labels.volume }} was discarded before an archive received it'
+          description: 'Continuous backup is interrupted until a hash backup finishes. Run: backstay doctor'
+
+      - alert: BackstayLogFillingUp
+        expr: backstay_log_time_to_full_seconds < 86400 and backstay_wlog_lag_seconds > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The log of {{ $labels.volume }} will be full in {{ $value | humanizeDuration }}'
+          description: 'To see where the data waits, run: backstay volume show {{ $labels.volume }}'
+
+      - alert: BackstayLogNotAccepted
+        expr: backstay_wlog_failing_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: 'No proxy has accepted the log of {{ $labels.volume }} for {{ $value | humanizeDuration }}'
+          description: 'To see where the data waits, run: backstay volume show {{ $labels.volume }}'
+
+      - alert: BackstayDiffsNotAccepted
+        expr: backstay_wdiff_failing_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.archive }} has not accepted diffs of {{ $labels.volume }} for {{ $value | humanizeDuration }}'
+          description: 'To see where the data waits, run: backstay volume show {{ $labels.volume }}'
+
+      - alert: BackstayDiffsRejected
+        expr: backstay_wdiff_put_aside > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'An archive permanently rejected diffs of {{ $labels.volume }}'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayRequestsFail
+        expr: sum by (group, server, volume) (increase(backstay_nbd_errors_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Requests to {{ $labels.volume }} are failing on {{ $labels.server }}'
+          description: 'Check the disks of that host, and run: backstay doctor'
+
+  - name: backstay-servers
+    rules:
+      - alert: BackstayNotScraped
+        expr: absent(up{job="backstay"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus knows no Backstay server'
+          description: 'Check the targets of the job "backstay"'
+
+      - alert: BackstayServerDown
+        expr: up{job="backstay"} == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The Backstay server at {{ $labels.instance }} does not answer'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayServerKeepsCrashing
+        expr: backstay_server_crashes >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.server }} has crashed {{ $value }} times in a row'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayDiskFillingUp
+        expr: backstay_disk_time_to_full_seconds < 86400
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of {{ $labels.server }} will be full in {{ $value | humanizeDuration }}'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayDiskNearlyFull
+        expr: |
+          backstay_disk_free_bytes / backstay_disk_size_bytes < 0.05
+          or backstay_disk_inodes_free / backstay_disk_inodes < 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of {{ $labels.server }} has only {{ $value | humanizePercentage }} of its space or inodes left'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayProxyFillingUp
+        expr: backstay_spool_time_to_full_seconds < 86400
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.server }} will have no room for more diffs in {{ $value | humanizeDuration }}'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayOperationsBlocked
+        expr: backstay_operations_blocked > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Operations on {{ $labels.server }} are blocked by a full disk or an unreadable source'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayCertificateExpires
+        expr: backstay_certificate_days_left < 30
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of {{ $labels.server }} expires in {{ $value }} days'
+          description: 'Run: backstay doctor'
