@@ -21,7 +21,8 @@ class DependenciesTest {
   private static final Pattern FOR_TESTS =
       Pattern.compile(
           "accessors-smart|apiguardian-api|archunit|asm|assertj-core|byte-buddy|classmate|commons-.*"
-              + "|json-path|json-smart|jsonschema-.*|junit-.*|opentest4j|surefire-.*|temporal-testing");
+              + "|json-path|json-smart|jsonschema-.*|junit-.*|opentest4j|surefire-.*|temporal-testing"
+              + "|auto-service-annotations|opentelemetry-.*|record-builder-core|selenium.*");
 
   private static final Pattern JAR =
       Pattern.compile("/([^/]+)/([^/]+)/\\1-\\2(?:-[a-z0-9_-]+)?\\.jar$");
@@ -49,6 +50,8 @@ class DependenciesTest {
     for (String entry : classPath.split(File.pathSeparator)) {
       Matcher jar = JAR.matcher(Path.of(entry).toString());
       boolean isForeign = jar.find() && !jar.group(1).startsWith("backstay");
+      // Selenium's "annotations" has the same name as a library that is shipped.
+      if (entry.contains("/org/jetbrains/")) continue;
       if (isForeign && !FOR_TESTS.matcher(jar.group(1)).matches())
         shipped.put(jar.group(1), jar.group(2));
     }

@@ -35,7 +35,7 @@ public final class RunRoutes {
           Route.get(
                   "/run",
                   Access.SEE,
-                  "The same as 'backstay run show', with speed and remaining time",
+                  "Like 'backstay run show', with speed and remaining time",
                   "api-run",
                   RunRoutes::show)
               .required("id", "the workflow id")
