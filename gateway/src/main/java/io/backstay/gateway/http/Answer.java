@@ -5,6 +5,8 @@ import io.backstay.wire.Cbor;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.zip.GZIPOutputStream;
 import org.eclipse.jetty.http.HttpHeader;
@@ -19,6 +21,9 @@ final class Answer {
 
   /** Smaller answers, including all that contain a token, are not compressed. */
   private static final int COMPRESSED_BYTES_MIN = 4096;
+
+  /** Keeps the header within the limits of reverse proxies. */
+  private static final int REDIRECTED_CHARACTERS_MAX = 300;
 
   private final Request request;
   private final Response response;
@@ -106,6 +111,17 @@ final class Answer {
     status(status);
     if (status == HttpStatus.UNAUTHORIZED_401) header("WWW-Authenticate", "Bearer");
     json(new Failure.Report(failure));
+  }
+
+  /** Like {@link #fail}, but lets the console show the error (see download.js). */
+  void returnToConsole(Failure failure) throws IOException {
+    response.reset();
+    secure(response);
+    status(HttpStatus.SEE_OTHER_303);
+    String message = failure.message();
+    String shown = message.substring(0, Math.min(message.length(), REDIRECTED_CHARACTERS_MAX));
+    header("Location", "/#/refused?message=" + URLEncoder.encode(shown, StandardCharsets.UTF_8));
+    bytes("text/plain", new byte[0]);
   }
 
   void finish() throws IOException {

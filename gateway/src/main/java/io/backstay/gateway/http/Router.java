@@ -86,9 +86,17 @@ final class Router extends Handler.Abstract {
       if (e instanceof RuntimeException && status == HttpStatus.INTERNAL_SERVER_ERROR_500)
         LOG.error("a request failed", e);
       if (answer.hasBegun()) throw new IOException(failure.message(), e);
-      answer.fail(status, failure);
+      if (isFormOfConsole(request)) answer.returnToConsole(failure);
+      else answer.fail(status, failure);
     }
     answer.finish();
+  }
+
+  /** The console's only form starts a download. A browser would display an error as a page. */
+  private static boolean isFormOfConsole(Request request) {
+    return request.getMethod().equals("POST")
+        && "navigate".equals(request.getHeaders().get("Sec-Fetch-Mode"))
+        && "same-origin".equals(request.getHeaders().get("Sec-Fetch-Site"));
   }
 
   private void route(Request request, Answer answer)
