@@ -27,20 +27,35 @@ export function useActions(volume) {
     }
   }
 
-  const button = (selector, label, action, gid) => el(`button${selector}`, {
-    disabled: !may('run'),
-    'aria-disabled': isStarting,
-    title: may('run') ? undefined : 'Your pass does not allow you to start runs',
-    onClick: () => isStarting || start(action, gid),
-  }, label);
-  const outcome = error ? failure(error)
-    : isStarting ? el('p.outcome', { role: 'status' }, el('span.busy', 'Starting…'))
-      : started && el('div.outcome', { role: 'status', 'data-state': run?.state },
-        el('p', run ? runState(run) : el('span.busy', 'Started'), ' ',
-          runLink(started, capital(started.summary))),
-        started.target && el('p.note', 'The new file: ', el('code.target', started.target)),
-        run && !run.ended && el('div.note', progress(run)),
-        run?.error && failure(run.error));
+  const button = (selector, label, action, gid) =>
+    el(
+      `button${selector}`,
+      {
+        disabled: !may('run'),
+        'aria-disabled': isStarting,
+        title: may('run') ? undefined : 'Your pass does not allow you to start runs',
+        onClick: () => isStarting || start(action, gid),
+      },
+      label,
+    );
+  const outcome = error
+    ? failure(error)
+    : isStarting
+      ? el('p.outcome', { role: 'status' }, el('span.busy', 'Starting…'))
+      : started &&
+        el(
+          'div.outcome',
+          { role: 'status', 'data-state': run?.state },
+          el(
+            'p',
+            run ? runState(run) : el('span.busy', 'Started'),
+            ' ',
+            runLink(started, capital(started.summary)),
+          ),
+          started.target && el('p.note', 'The new file: ', el('code.target', started.target)),
+          run && !run.ended && el('div.note', progress(run)),
+          run?.error && failure(run.error),
+        );
   return { button, outcome };
 }
 

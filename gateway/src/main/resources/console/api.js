@@ -158,7 +158,10 @@ export function useAnswer(path, { every = 0, delay = 0 } = {}) {
         const signal = AbortSignal.any([left.signal, AbortSignal.timeout(ANSWER_WITHIN)]);
         const result = await send('GET', path, { signal })
           .then(response => response.json())
-          .then(data => ({ data }), error => ({ error }));
+          .then(
+            data => ({ data }),
+            error => ({ error }),
+          );
         if (left.signal.aborted) return;
         setAnswer({ ...result, path });
         if (result.error?.isPassing) next = RETRY_AFTER;

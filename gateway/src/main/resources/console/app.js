@@ -9,7 +9,7 @@ import { useEffect, useErrorBoundary, useState } from '/vendor/hooks.js';
 import { changes, coversAll, may, now, session, signIn, signOut } from './api.js';
 import { el, joined, plain } from './dom.js';
 import { Findings } from './findings.js';
-import { SECOND, clock, date, minute, moment, zone } from './format.js';
+import { HOUR, SECOND, clock, date, millis, minute, moment, zone } from './format.js';
 import { isStale, live, start } from './live.js';
 import { Overview, Volumes } from './overview.js';
 import { command, failure, hero, loading, missingRight } from './parts.js';
@@ -71,14 +71,29 @@ function brand() {
 function SignIn() {
   document.title = 'Sign in · Backstay';
   if (session.isSigningIn) return el('main.door', loading('Signing in…'));
-  return el('main#sign-in.door', brand(), el('div.card', el('div.form',
-    el('h1', 'Sign in with a link'),
-    session.ended && failure(session.ended),
-    el('p', 'The console has no passwords. On a host of the group, or wherever you keep an ',
-      "operator's key, type:"),
-    command('backstay console'),
-    el('p.note', 'It prints a link, and a QR code for your phone. ',
-      'A link works once, within 5 minutes.'))));
+  return el(
+    'main#sign-in.door',
+    brand(),
+    el(
+      'div.card',
+      el(
+        'div.form',
+        el('h1', 'Sign in with a link'),
+        session.ended && failure(session.ended),
+        el(
+          'p',
+          'The console has no passwords. On a host of the group, or wherever you keep an ',
+          "operator's key, type:",
+        ),
+        command('backstay console'),
+        el(
+          'p.note',
+          'It prints a link, and a QR code for your phone. ',
+          'A link works once, within 5 minutes.',
+        ),
+      ),
+    ),
+  );
 }
 
 function Frame() {
@@ -93,22 +108,39 @@ function Frame() {
     scrollTo(0, 0);
     if (document.activeElement !== document.body) focusContent();
   }, [place]);
-  return el('div.frame',
+  return el(
+    'div.frame',
     el('button.skip', { onClick: focusContent }, 'Skip to the content'),
     el('aside.side', { 'aria-label': 'Navigation and session' }, brand(), menu(route), holder()),
-    el('main#content', { tabIndex: -1 },
-      el('header.top',
-        el('p.crumbs', joined([
-          live.overview?.group ?? session.group,
-          name && el('a', { href: link(route.page) }, page.title),
-          el('b', name || page.title),
-        ], el('span', { 'aria-hidden': true }, '/'))),
-        news()),
-      session.ended && el('div.card', failure({
-        message: `the link was not accepted: ${session.ended.message}`,
-        found: 'you are still signed in with your earlier pass',
-      })),
-      h(Content, { key: place, page: route.name ? page.one : page.list, route })));
+    el(
+      'main#content',
+      { tabIndex: -1 },
+      el(
+        'header.top',
+        el(
+          'p.crumbs',
+          joined(
+            [
+              live.overview?.group ?? session.group,
+              name && el('a', { href: link(route.page) }, page.title),
+              el('b', name || page.title),
+            ],
+            el('span', { 'aria-hidden': true }, '/'),
+          ),
+        ),
+        news(),
+      ),
+      session.ended &&
+        el(
+          'div.card',
+          failure({
+            message: `the link was not accepted: ${session.ended.message}`,
+            found: 'you are still signed in with your earlier pass',
+          }),
+        ),
+      h(Content, { key: place, page: route.name ? page.one : page.list, route }),
+    ),
+  );
 }
 
 function focusContent() {
@@ -124,48 +156,91 @@ function Content({ page, route }) {
   }
   if (!live.overview) {
     return live.error
-      ? [hero('unknown', 'The state of the backups is unknown', 'The console keeps trying.'),
-        el('div.card', failure(live.error))]
+      ? [
+          hero('unknown', 'The state of the backups is unknown', 'The console keeps trying.'),
+          el('div.card', failure(live.error)),
+        ]
       : loading();
   }
   return [
-    isStale() && route.page !== '' && el('p#stale.card.banner', { role: 'alert' }, el('span.unknown',
-      `No news since ${moment(live.overview.time, now())}. This page may be out of date.`)),
+    isStale() &&
+      route.page !== '' &&
+      el(
+        'p#stale.card.banner',
+        { role: 'alert' },
+        el(
+          'span.unknown',
+          `No news since ${moment(live.overview.time, now())}. This page may be out of date.`,
+        ),
+      ),
     h(page, { name: route.name, parameters: route.parameters }),
   ];
 }
 
 function menu(route) {
   const findings = live.overview?.findings ?? [];
-  const badge = findings.length > 0 && el('b.count',
-    { class: findings.some(one => one.level === 'CRITICAL') ? '' : 'mild' },
-    findings.length, el('span.unseen', ' findings'));
+  const badge =
+    findings.length > 0 &&
+    el(
+      'b.count',
+      { class: findings.some(one => one.level === 'CRITICAL') ? '' : 'mild' },
+      findings.length,
+      el('span.unseen', ' findings'),
+    );
   const here = route.page === 'findings' ? '' : route.page;
-  return el('nav', { 'aria-label': 'Pages' }, Object.entries(PAGES).map(([path, { title, icon }]) =>
-    icon && el('a.i', { class: icon, href: link(path), 'aria-current': path === here && 'page' },
-      title, path === '' && badge)));
+  return el(
+    'nav',
+    { 'aria-label': 'Pages' },
+    Object.entries(PAGES).map(
+      ([path, { title, icon }]) =>
+        icon &&
+        el(
+          'a.i',
+          { class: icon, href: link(path), 'aria-current': path === here && 'page' },
+          title,
+          path === '' && badge,
+        ),
+    ),
+  );
 }
 
 function holder() {
   const pass = session.pass;
-  const end = time => (date(time) === date(now()) ? minute(time, now()) : date(time));
-  return el('div#who.who',
+  const isNear = time => Math.abs(millis(time) - now()) <= 12 * HOUR;
+  const end = time => (isNear(time) ? minute(time, time) : date(time));
+  return el(
+    'div#who.who',
     pass && [
       el('b', pass.name),
-      el('ul', Object.keys(RIGHTS).filter(right => pass.until[right]).map(right => el('li',
-        `${RIGHTS[right]} ${may(right) ? 'until' : 'ended'} ${end(pass.until[right])}`))),
+      el(
+        'ul',
+        Object.keys(RIGHTS)
+          .filter(right => pass.until[right])
+          .map(right =>
+            el(
+              'li',
+              `${RIGHTS[right]} ${may(right) ? 'until' : 'ended'} ${end(pass.until[right])}`,
+            ),
+          ),
+      ),
       !coversAll() && el('p', `Only ${pass.volumes}`),
     ],
-    el('button#sign-out.quiet', { onClick: signOut }, 'Sign out'));
+    el('button#sign-out.quiet', { onClick: signOut }, 'Sign out'),
+  );
 }
 
 function news() {
   if (!live.overview) return el('p#live.live.off', 'Connecting');
   const time = live.overview.time;
   if (isStale()) return el('p#live.live.off', `No news since ${moment(time, now())}`);
-  return el('p#live.live', { class: live.error && 'off' },
+  return el(
+    'p#live.live',
+    { class: live.error && 'off' },
     live.error ? 'Reconnecting' : 'Live',
-    ' · ', el('span.w', `${date(time)}, `), `${clock(time)} ${zone(time)}`);
+    ' · ',
+    el('span.w', `${date(time)}, `),
+    `${clock(time)} ${zone(time)}`,
+  );
 }
 
 /** A page whose module is loaded when it is first shown. */
@@ -180,7 +255,8 @@ function lazy(module, name) {
         draw();
       }, setError);
     }, []);
-    if (error) return failure({ message: 'this page could not be loaded', next: 'reload the page' });
+    if (error)
+      return failure({ message: 'this page could not be loaded', next: 'reload the page' });
     return page ? h(page, props) : loading();
   };
 }

@@ -3,8 +3,8 @@
 
 import { h, isValidElement } from '/vendor/preact.js';
 
-/** Control, direction and other invisible characters. */
-export const HIDDEN = /([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
+/** Control, direction and other invisible characters, and the API's stand-ins for bad UTF-8. */
+export const HIDDEN = /([\p{Cc}\p{Cf}\p{Co}\p{Cs}\p{Zl}\p{Zp}])/gu;
 
 const TEXT_ATTRIBUTES = ['aria-label', 'aria-valuetext', 'title'];
 

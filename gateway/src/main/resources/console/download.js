@@ -12,8 +12,11 @@ const REFUSAL_KEY = 'backstay.refusal';
 /** If the gateway refuses, it sends the browser to the page Refused. */
 export function download(volume, fields) {
   sessionStorage.setItem(ORIGIN_KEY, location.hash);
-  const form = Object.assign(document.createElement('form'),
-    { method: 'POST', action: PREFIX + volumePath(volume, '/download'), hidden: true });
+  const form = Object.assign(document.createElement('form'), {
+    method: 'POST',
+    action: PREFIX + volumePath(volume, '/download'),
+    hidden: true,
+  });
   for (const [name, value] of Object.entries({ ...fields, token: session.token })) {
     if (value == null) continue;
     form.append(Object.assign(document.createElement('input'), { type: 'hidden', name, value }));
@@ -41,6 +44,8 @@ export function Refused({ parameters }) {
 export function takeRefusal() {
   const found = sessionStorage.getItem(REFUSAL_KEY);
   sessionStorage.removeItem(REFUSAL_KEY);
-  return found !== null
-    && el('div#download-refused.card', failure({ message: 'the download was refused', found }));
+  return (
+    found !== null &&
+    el('div#download-refused.card', failure({ message: 'the download was refused', found }))
+  );
 }

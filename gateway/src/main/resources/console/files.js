@@ -9,7 +9,16 @@ import { bytes, clock, count, date, full, minute, zone } from './format.js';
 import { live } from './live.js';
 import { momentField, useChosenPoint } from './moment.js';
 import {
-  ago, card, command, commandLine, empty, failure, filterField, loading, missingRight, table,
+  ago,
+  card,
+  command,
+  commandLine,
+  empty,
+  failure,
+  filterField,
+  loading,
+  missingRight,
+  table,
 } from './parts.js';
 import { change, link } from './route.js';
 import { findRow, rowLink } from './rows.js';
@@ -29,28 +38,47 @@ function useFiltered(items, label) {
   return {
     field: filterField(label, filter, setFilter),
     shown: matching.slice(0, limit),
-    more: matching.length > limit && el('button.quiet',
-      { onClick: () => setLimit(limit + PAGE_SIZE) }, `Show more (${matching.length - limit} left)`),
+    more:
+      matching.length > limit &&
+      el(
+        'button.quiet',
+        { onClick: () => setLimit(limit + PAGE_SIZE) },
+        `Show more (${matching.length - limit} left)`,
+      ),
   };
 }
 
 export function ChooseVolume() {
-  const rows = live.overview.rows.filter(row => row.restorable === 'YES')
+  const rows = live.overview.rows
+    .filter(row => row.restorable === 'YES')
     .sort((one, other) => (one.name < other.name ? -1 : 1));
   const { field, shown, more } = useFiltered(rows, 'Filter by name');
   return [
-    el('div.title', el('div', el('h1', 'Get a file back'),
-      el('p', 'Choose the machine or volume that had it. Then you can go back in time.'))),
+    el(
+      'div.title',
+      el(
+        'div',
+        el('h1', 'Get a file back'),
+        el('p', 'Choose the machine or volume that had it. Then you can go back in time.'),
+      ),
+    ),
     missingRight('files'),
-    card('sources', 'Machines and volumes', field,
-      shown.length === 0 ? empty('There is no restore point to read.') : table(
-        [['Name'], ['Newest point', 'r'], ['Size', 'r']],
-        shown.map(row => ({
-          key: row.id,
-          'data-name': row.name,
-          cells: [rowLink(row, 'files'), row.upTo && ago(row.upTo), bytes(row.sizeBytes)],
-        }))),
-      more && el('footer', more)),
+    card(
+      'sources',
+      'Machines and volumes',
+      field,
+      shown.length === 0
+        ? empty('There is no restore point to read.')
+        : table(
+            [['Name'], ['Newest point', 'r'], ['Size', 'r']],
+            shown.map(row => ({
+              key: row.id,
+              'data-name': row.name,
+              cells: [rowLink(row, 'files'), row.upTo && ago(row.upTo), bytes(row.sizeBytes)],
+            })),
+          ),
+      more && el('footer', more),
+    ),
   ];
 }
 
@@ -68,35 +96,64 @@ function PointFiles({ row, volume, parameters }) {
   const { path = '/', partition, file } = parameters;
   const place = point && { gid: point.gid, archive: found.archive, partition };
   const listing = useAnswer(
-    place && may('files') ? volumePath(volume, '/files', { ...place, path }) : null);
+    place && may('files') ? volumePath(volume, '/files', { ...place, path }) : null,
+  );
   const data = listing.isCurrent ? listing.data : undefined;
   const here = {
     volume,
     path,
     place: { ...place, partition: data?.partition ?? partition },
     // Links name the point, so that browsing stays in it while newer points arrive.
-    to: changed => link('files', volume,
-      { ...parameters, ...(chosen.isNewest && { gid: point?.gid }), file: '', ...changed }),
+    to: changed =>
+      link('files', volume, {
+        ...parameters,
+        ...(chosen.isNewest && { gid: point?.gid }),
+        file: '',
+        ...changed,
+      }),
   };
   return [
-    el('div.title',
-      el('div', el('h1', `Files of ${row.name}`),
-        point && el('p#chosen-point', { 'data-gid': point.gid },
-          `As they were on ${full(point.time)} · point ${point.gid} at ${found.archive} · `,
-          el('a', { href: link('volumes', volume, { gid: point.gid }) }, 'timeline'))),
-      el('div.actions.bottom',
+    el(
+      'div.title',
+      el(
+        'div',
+        el('h1', `Files of ${row.name}`),
+        point &&
+          el(
+            'p#chosen-point',
+            { 'data-gid': point.gid },
+            `As they were on ${full(point.time)} · point ${point.gid} at ${found.archive} · `,
+            el('a', { href: link('volumes', volume, { gid: point.gid }) }, 'timeline'),
+          ),
+      ),
+      el(
+        'div.actions.bottom',
         diskChoice(row, volume, 'files', { at: chosen.isNewest ? '' : point?.time }),
-        momentField(chosen))),
+        momentField(chosen),
+      ),
+    ),
     refusal,
-    chosen.error && el('div.card', failure(chosen.error)),
+    chosen.error ? el('div.card', failure(chosen.error)) : !point && loading(),
     missingRight('files'),
-    point && may('files') && el('div.split.files', { class: file && 'chosen' },
-      h(Directory, { key: path, here, listing, data, file }),
-      file
-        ? h(File, { key: join(path, file), here, data, name: file })
-        : card('file', 'Download', null, el('div.form',
-          el('p.note', 'Choose a file to download it, or to see its earlier versions.'),
-          data?.partition != null && terminal(here, path)))),
+    point &&
+      may('files') &&
+      el(
+        'div.split.files',
+        { class: file && 'chosen' },
+        h(Directory, { key: path, here, listing, data, file }),
+        file
+          ? h(File, { key: join(path, file), here, data, name: file })
+          : card(
+              'file',
+              'Download',
+              null,
+              el(
+                'div.form',
+                el('p.note', 'Choose a file to download it, or to see its earlier versions.'),
+                data?.partition != null && terminal(here, path),
+              ),
+            ),
+      ),
   ];
 }
 
@@ -105,33 +162,67 @@ function Directory({ here, listing, data, file }) {
   const partitions = listing.data?.partitions ?? [];
   const folders = here.path.split('/').filter(Boolean);
   const isOpen = data?.partition != null;
-  return el('section#entries.card', { 'aria-label': 'Folder', 'aria-busy': !listing.isCurrent },
-    el('header',
-      el('nav.path', { 'aria-label': 'Path' },
-        partitions.length > 1 && el('a', { href: here.to({ path: '', partition: '' }) }, 'Partitions'),
+  const end = minute(session.pass.until.files, now());
+  return el(
+    'section#entries.card',
+    { 'aria-label': 'Folder', 'aria-busy': !listing.isCurrent },
+    el(
+      'header',
+      el(
+        'nav.path',
+        { 'aria-label': 'Path' },
+        partitions.length > 1 &&
+          el('a', { href: here.to({ path: '', partition: '' }) }, 'Partitions'),
         partitions.length > 1 && el('span', '/'),
-        joined([rootName(partitions, here.place.partition), ...folders].map((name, depth) => (
-          depth === folders.length ? name && el('b', name)
-            : el('a', { href: here.to({ path: '/' + folders.slice(0, depth).join('/') }) }, name ?? 'Top')
-        )), el('span', '/'))),
-      isOpen && el('div.actions',
-        data.entries.length > 20 && field,
-        el('button#download-folder',
-          { onClick: () => download(here.volume, { ...here.place, path: here.path }) },
-          'Download folder'))),
-    listing.error ? failure(listing.error)
-      : !data ? loading('Reading the file system…')
-        : !isOpen ? partitionTable(here, partitions)
-          : shown.length === 0 ? empty('Nothing here.')
-            : table([['Name'], ['Size', 'r'], ['Modified', 'w r']],
-              shown.map(entry => entryRow(here, entry, file))),
-    el('footer',
-      isOpen && el('span', data.more
-        ? `Only the first ${count(data.entries.length, 'entry', 'entries')}; the download has all`
-        : count(data.entries.length, 'entry', 'entries')),
+        joined(
+          [rootName(partitions, here.place.partition), ...folders].map((name, depth) =>
+            depth === folders.length
+              ? name && el('b', name)
+              : el(
+                  'a',
+                  { href: here.to({ path: '/' + folders.slice(0, depth).join('/') }) },
+                  name ?? 'Top',
+                ),
+          ),
+          el('span', '/'),
+        ),
+      ),
+      isOpen &&
+        el(
+          'div.actions',
+          data.entries.length > 20 && field,
+          el(
+            'button#download-folder',
+            { onClick: () => download(here.volume, { ...here.place, path: here.path }) },
+            'Download folder',
+          ),
+        ),
+    ),
+    listing.error
+      ? failure(listing.error)
+      : !data
+        ? loading('Reading the file system…')
+        : !isOpen
+          ? partitionTable(here, partitions)
+          : shown.length === 0
+            ? empty('Nothing here.')
+            : table(
+                [['Name'], ['Size', 'r'], ['Modified', 'w r']],
+                shown.map(entry => entryRow(here, entry, file)),
+              ),
+    el(
+      'footer',
+      isOpen &&
+        el(
+          'span',
+          data.more
+            ? `The first ${data.entries.length} entries; a download has all`
+            : count(data.entries.length, 'entry', 'entries'),
+        ),
       more,
-      el('span.i.lock',
-        `You may read files until ${minute(session.pass.until.files, now())}. Downloads are logged.`)));
+      el('span.i.lock', `You may read files until ${end}. Downloads are logged.`),
+    ),
+  );
 }
 
 function rootName(partitions, number) {
@@ -140,29 +231,44 @@ function rootName(partitions, number) {
 }
 
 function partitionTable(here, partitions) {
-  return table([['Partition'], ['File system'], ['Size', 'r']], partitions.map(one => ({
-    key: one.number,
-    cells: [
-      el('a.i.vol', { href: here.to({ partition: one.number, path: '' }) },
-        joined([`Partition ${one.number}`, one.label])),
-      one.type ?? 'unknown',
-      bytes(one.sizeBytes),
-    ],
-  })));
+  return table(
+    [['Partition'], ['File system'], ['Size', 'r']],
+    partitions.map(one => ({
+      key: one.number,
+      cells: [
+        el(
+          'a.i.vol',
+          { href: here.to({ partition: one.number, path: '' }) },
+          joined([`Partition ${one.number}`, one.label]),
+        ),
+        one.type ?? 'unknown',
+        bytes(one.sizeBytes),
+      ],
+    })),
+  );
 }
 
 function entryRow(here, entry, file) {
   const partition = here.place.partition;
-  const href = here.to(entry.kind === 'directory'
-    ? { partition, path: join(here.path, entry.name) }
-    : { partition, file: entry.name });
+  const href = here.to(
+    entry.kind === 'directory'
+      ? { partition, path: join(here.path, entry.name) }
+      : { partition, file: entry.name },
+  );
   return {
     key: entry.name,
     'data-kind': entry.kind,
     'aria-current': entry.name === file,
     cells: [
-      el('a.i', { class: ICONS[entry.kind], href },
-        el('span', el('bdi', entry.name), entry.target && el('small', ' link to ', el('bdi', entry.target)))),
+      el(
+        'a.i',
+        { class: ICONS[entry.kind], href },
+        el(
+          'span',
+          el('bdi', entry.name),
+          entry.target && el('small', ' link to ', el('bdi', entry.target)),
+        ),
+      ),
       entry.kind === 'file' ? bytes(entry.sizeBytes) : '',
       modified(entry.modified),
     ],
@@ -175,47 +281,82 @@ function File({ here, data, name }) {
   const panel = useRef();
   // On a narrow screen the panel is above the list, which may have been scrolled.
   useEffect(() => panel.current.scrollIntoView({ block: 'nearest' }), []);
-  return card('file', el('bdi', { ref: panel }, name),
+  return card(
+    'file',
+    el('bdi', { ref: panel }, name),
     entry?.kind === 'file' && el('p', bytes(entry.sizeBytes)),
-    el('div.form',
+    el(
+      'div.form',
       entry?.kind === 'file' || !data
-        ? el('button#download.main',
-          { disabled: !data, onClick: () => download(here.volume, { ...here.place, path }) },
-          'Download')
-        : el('p.note', entry ? 'Only regular files and folders can be downloaded.'
-          : 'This point does not have the file.'),
-      el('h3', 'This file in earlier points'),
+        ? el(
+            'button#download.main',
+            { disabled: !data, onClick: () => download(here.volume, { ...here.place, path }) },
+            'Download',
+          )
+        : el(
+            'p.note',
+            entry
+              ? 'Only regular files and folders can be downloaded.'
+              : 'This point does not have the file.',
+          ),
+      data && el('h3', 'This file in earlier points'),
       data && h(Versions, { key: here.place.gid, here, path, entry }),
-      terminal(here, path)));
+      terminal(here, path),
+    ),
+  );
 }
 
 /** Consecutive points in which the file has the same size and time are shown as one version. */
 function Versions({ here, path, entry }) {
   const [loaded, setLoaded] = useState([]);
   const gid = loaded.at(-1)?.gid ?? here.place.gid;
-  const { data, error, isCurrent } =
-    useAnswer(volumePath(here.volume, '/versions', { ...here.place, gid, path }));
+  const { data, error, isCurrent } = useAnswer(
+    volumePath(here.volume, '/versions', { ...here.place, gid, path }),
+  );
   const page = isCurrent && data ? data.filter(one => one.gid < gid) : [];
   const versions = [];
   for (const one of [{ gid: here.place.gid, entry }, ...loaded, ...page]) {
-    const text = one.problem ?? (one.entry
-      ? joined([bytes(one.entry.sizeBytes), one.entry.modified && `modified ${modified(one.entry.modified)}`]).join('')
-      : 'Not there');
+    const text =
+      one.problem ??
+      (one.entry
+        ? joined([
+            bytes(one.entry.sizeBytes),
+            one.entry.modified && `modified ${modified(one.entry.modified)}`,
+          ]).join('')
+        : 'Not there');
     const identity = JSON.stringify([text, one.entry?.sizeBytes, one.entry?.modified]);
     if (versions.at(-1)?.identity === identity) versions.at(-1).since = one.time;
     else versions.push({ ...one, text, identity });
   }
   return [
-    el('ol#versions.versions', versions.map((one, index) => el('li', { 'aria-current': index === 0 },
-      index === 0
-        ? el('b', 'This point')
-        : el('button.quiet', { onClick: () => change({ gid: one.gid, at: '' }) }, full(one.time)),
-      one.text,
-      one.since && el('p', `The same at ${full(one.since)}`)))),
-    error ? failure(error)
-      : !isCurrent ? el('p.note', { role: 'status' }, 'Reading earlier points…')
+    el(
+      'ol#versions.versions',
+      versions.map((one, index) =>
+        el(
+          'li',
+          { 'aria-current': index === 0 },
+          index === 0
+            ? el('b', 'This point')
+            : el(
+                'button.quiet',
+                { onClick: () => change({ gid: one.gid, at: '' }) },
+                full(one.time),
+              ),
+          one.text,
+          one.since && el('p', `The same at ${full(one.since)}`),
+        ),
+      ),
+    ),
+    error
+      ? failure(error)
+      : !isCurrent
+        ? el('p.note', { role: 'status' }, 'Reading earlier points…')
         : page.length > 0
-          ? el('button#further-back', { onClick: () => setLoaded([...loaded, ...page]) }, 'Look further back')
+          ? el(
+              'button#further-back',
+              { onClick: () => setLoaded([...loaded, ...page]) },
+              'Look further back',
+            )
           : el('p.note', 'There are no earlier points.'),
   ];
 }
@@ -223,7 +364,18 @@ function Versions({ here, path, entry }) {
 function terminal({ volume, place }, path) {
   return [
     el('h3', 'The same in a terminal'),
-    command(commandLine('file', 'get', volume, path, '--gid', place.gid,
-      Number(place.partition) > 0 && ['--partition', place.partition], '--to', '.')),
+    command(
+      commandLine(
+        'file',
+        'get',
+        volume,
+        path,
+        '--gid',
+        place.gid,
+        Number(place.partition) > 0 && ['--partition', place.partition],
+        '--to',
+        '.',
+      ),
+    ),
   ];
 }

@@ -1,11 +1,12 @@
 // Findings: the evidence, the loss, and the command with the host to type it on (rule W6).
 
+import { h } from '/vendor/preact.js';
 import { useState } from '/vendor/hooks.js';
-import { now } from './api.js';
+import { may, now, send, volumePath } from './api.js';
 import { el } from './dom.js';
 import { capital, count, duration, millis, minute, names } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, command, facts, hero } from './parts.js';
+import { TONES, command, facts, failure, hero } from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 20;
@@ -75,29 +76,65 @@ function heading({ kind, volume, server }) {
   return capital(kind.replaceAll('-', ' ')) + (subjects.X ? `: ${subjects.X}` : '');
 }
 
-export function findingCard({ level, finding, host }) {
+/** The first few findings. One cause often hits many volumes, so each kind gets only one card. */
+export function firstFindings(findings, max) {
+  const groups = [
+    ...Map.groupBy(findings, ({ finding }) =>
+      finding.volume ? finding.kind : finding.id,
+    ).values(),
+  ].slice(0, max);
+  return [
+    groups.map(([first, ...alike]) => findingCard(first, alike)),
+    findings.length > groups.length &&
+      el(
+        'p',
+        { key: 'all' },
+        el('a#all-findings', { href: link('findings') }, 'Show all findings'),
+      ),
+  ];
+}
+
+function findingCard({ level, finding, host }, alike) {
   const tone = isStale() ? 'unknown' : TONES[level];
-  const since = finding.since
-    && `since ${minute(finding.since, now())}, ${duration(now() - millis(finding.since))}`;
-  const rows = live.overview.rows.filter(row => (finding.volume
-    ? row.volumes.includes(finding.volume)
-    : row.copies.includes(finding.server)));
-  return el('article.card.finding', { key: finding.id, 'data-kind': finding.kind, 'data-tone': tone },
-    el('header',
-      el('h2', { class: tone }, el('span.unseen', `${capital(level.toLowerCase())}: `),
-        el('span', heading(finding))),
-      el('p', el('code', finding.kind), since)),
-    el('div',
+  const since =
+    finding.since &&
+    `since ${minute(finding.since, now())}, ${duration(now() - millis(finding.since))}`;
+  const rows = live.overview.rows.filter(row =>
+    finding.volume ? row.volumes.includes(finding.volume) : row.copies.includes(finding.server),
+  );
+  return el(
+    'article.card.finding',
+    { key: finding.id, 'data-kind': finding.kind, 'data-tone': tone },
+    el(
+      'header',
+      el(
+        'h2',
+        { class: tone },
+        el('span.unseen', `${capital(level.toLowerCase())}: `),
+        el('span', heading(finding)),
+      ),
+      el('p', el('code', finding.kind), since),
+    ),
+    el(
+      'div',
       facts([
         ['Found', ...finding.evidence.map(capitalUnlessName)],
-        ['Affects', rows.length === 1
-          ? el('a', { href: link('volumes', rows[0].id) }, rows[0].name)
-          : names(rows.map(row => row.name), 6)],
+        [
+          'Affects',
+          rows.length === 1
+            ? el('a', { href: link('volumes', rows[0].id) }, rows[0].name)
+            : names(
+                rows.map(row => row.name),
+                6,
+              ),
+        ],
+        ['Likewise', names([...new Set(alike.map(one => one.finding.volume))], 6)],
         ['Loses', finding.loses && el('strong', capitalUnlessName(finding.loses))],
         ['Not possible', ...finding.ruledOut.map(one => capitalUnlessName(one.why))],
         ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
       ]),
-      el('div.next',
+      el(
+        'div.next',
         el('h3', 'What to do'),
         finding.first && el('p', capitalUnlessName(finding.first)),
         finding.next && [
@@ -105,8 +142,44 @@ export function findingCard({ level, finding, host }) {
           command(finding.next),
         ],
         !finding.first && !finding.next && el('p', 'No command helps. See what was found.'),
-        finding.needsApproval
-          && el('p.note', 'This loses data, so it can only be approved in a terminal.'))));
+        isCuredByBackup(finding) && h(BackUpNow, { volume: finding.volume }),
+        finding.needsApproval &&
+          el('p.note', 'This loses data, so it can only be approved in a terminal.'),
+      ),
+    ),
+  );
+}
+
+const isCuredByBackup = ({ kind, next }) =>
+  ['no-point', 'point-old', 'schedule-late'].includes(kind) && / backup (full|hash) /.test(next);
+
+/** On a phone there is no terminal to paste a command into. */
+function BackUpNow({ volume }) {
+  const [{ isStarted, error }, setOutcome] = useState({});
+  const isRunning =
+    !isStale() &&
+    live.overview.running.some(one => one.volume === volume && /backup/.test(one.kind));
+  const start = () => {
+    setOutcome({ isStarted: true });
+    send('POST', volumePath(volume, '/runs'), { body: { action: 'backup' } }).catch(refusal =>
+      setOutcome({ error: refusal }),
+    );
+  };
+  if (isStarted || isRunning) {
+    return el(
+      'p',
+      { role: 'status' },
+      el(
+        'a.busy',
+        { href: link('runs', '', { volume }) },
+        isRunning ? 'A backup is running' : 'A backup was started',
+      ),
+    );
+  }
+  return [
+    may('run') && el('p', el('button', { onClick: start }, `Back up ${volume} now`)),
+    error && failure(error),
+  ];
 }
 
 /** Sentences may begin with the name of a volume or server, whose case must not change. */
@@ -118,18 +191,31 @@ export function capitalUnlessName(text) {
 
 function otherwise(remedies) {
   const more = remedies.length - OTHERWISE_MAX;
-  return el('details',
+  return el(
+    'details',
     el('summary', `What to do for ${count(remedies.length, 'volume')} if it never comes back`),
-    remedies.slice(0, OTHERWISE_MAX).map(one => el('div.remedy',
-      el('p', el('b', one.volume), one.loses && [' loses ', el('strong', one.loses)]),
-      one.next && (one.next.startsWith('backstay ') ? command(one.next) : el('p', one.next)))),
-    more > 0 && el('p.note', `'backstay doctor' shows the other ${more}.`));
+    remedies
+      .slice(0, OTHERWISE_MAX)
+      .map(one =>
+        el(
+          'div.remedy',
+          el('p', el('b', one.volume), one.loses && [' loses ', el('strong', one.loses)]),
+          one.next && (one.next.startsWith('backstay ') ? command(one.next) : el('p', one.next)),
+        ),
+      ),
+    more > 0 && el('p.note', `'backstay doctor' shows the other ${more}.`),
+  );
 }
 
 /** What the survey could not find out. */
 export function unknownList({ unknown }) {
-  return unknown.length > 0 && el('ul#unknown.card.plain',
-    unknown.map(text => el('li', el('span.unknown', el('span', 'Not known now: ', text)))));
+  return (
+    unknown.length > 0 &&
+    el(
+      'ul#unknown.card.plain',
+      unknown.map(text => el('li', el('span.unknown', el('span', 'Not known now: ', text)))),
+    )
+  );
 }
 
 export function Findings() {
@@ -138,13 +224,26 @@ export function Findings() {
   const isKnown = !isStale() && level !== 'UNKNOWN';
   return [
     findings.length > 0
-      ? hero(isStale() ? 'unknown' : TONES[level], count(findings.length, 'finding'),
-        'In the order of repair: begin with the first, because it may cause the others.')
-      : hero(isKnown ? 'ok' : 'unknown', isKnown ? 'No findings' : 'The findings are unknown',
-        "This page shows what 'backstay doctor' finds."),
-    findings.slice(0, shown).map(findingCard),
-    findings.length > shown && el('p', el('button', { onClick: () => setShown(shown + PAGE_SIZE) },
-      `Show more (${findings.length - shown} left)`)),
+      ? hero(
+          isStale() ? 'unknown' : TONES[level],
+          count(findings.length, 'finding'),
+          'In the order of repair: begin with the first, because it may cause the others.',
+        )
+      : hero(
+          isKnown ? 'ok' : 'unknown',
+          isKnown ? 'No findings' : 'The findings are unknown',
+          "This page shows what 'backstay doctor' finds.",
+        ),
+    findings.slice(0, shown).map(one => findingCard(one, [])),
+    findings.length > shown &&
+      el(
+        'p',
+        el(
+          'button',
+          { onClick: () => setShown(shown + PAGE_SIZE) },
+          `Show more (${findings.length - shown} left)`,
+        ),
+      ),
     unknownList(live.overview),
   ];
 }

@@ -21,69 +21,121 @@ export function hops(volume) {
     ['replication', replicas.map(one => archive(one, volume))],
   ].filter(([, boxes]) => boxes.length > 0);
   const isPrompt = volume.protection === 'CONTINUOUS' && !isStale();
-  return card('hops', 'The path of its data',
-    isPrompt && volume.ageSeconds != null
-      && el('p', `The primary archive is ${duration(volume.ageSeconds * SECOND)} behind`),
-    el('div.way', stages.map(([label, boxes], index) => [
-      index > 0 && el('p.arrow', label),
-      el('div.stage', { class: index > 0 && boxes.length > 1 && 'fork' }, boxes),
-    ])));
+  return card(
+    'hops',
+    'The path of its data',
+    isPrompt &&
+      volume.ageSeconds != null &&
+      el(
+        'p',
+        volume.ageSeconds === 0
+          ? 'The primary archive is up to date'
+          : `The primary archive is ${duration(volume.ageSeconds * SECOND)} behind`,
+      ),
+    el(
+      'div.way',
+      stages.map(([label, boxes], index) => [
+        index > 0 && el('p.arrow', label),
+        el('div.stage', { class: index > 0 && boxes.length > 1 && 'fork' }, boxes),
+      ]),
+    ),
+  );
 }
 
 function hop(server, role, condition, ...details) {
   const host = live.overview.servers.find(one => one.name === server)?.node;
-  return el('div.hop', { 'data-name': server },
+  return el(
+    'div.hop',
+    { 'data-name': server },
     el('p', el('b', server), ' ', joined([role, host])),
     condition,
-    details.filter(Boolean).map(detail => el('p', detail)));
+    details.filter(Boolean).map(detail => el('p', detail)),
+  );
 }
 
 const silent = since =>
   state('unknown', since ? `No answer since ${minute(since, now())}` : 'No answer');
 
-function storage({ storage: server, kind, state: word, nbdUri, log, device, hops: { storage: out } }) {
-  const condition = word === 'UNKNOWN' ? silent()
-    : kind === 'plain' ? state('ok', 'Read at each backup')
-      : !nbdUri ? state('warn', 'Not served')
-        : out?.failingSince ? state('warn', 'Cannot send its log')
-          : log?.protectedNow === false ? state('warn', 'Served, but not backed up')
-            : state('ok', 'Served');
-  return hop(server, 'storage', condition,
-    log ? joined([
-      `Log ${Math.round(100 * log.usedBytes / log.capacityBytes)}% full`,
-      out && (out.unsentBytes > 0 ? `${bytes(out.unsentBytes)} not sent` : 'all sent'),
-    ]) : device,
-    out?.trouble);
+function storage({
+  storage: server,
+  kind,
+  state: word,
+  nbdUri,
+  log,
+  device,
+  hops: { storage: out },
+}) {
+  const condition =
+    word === 'UNKNOWN'
+      ? silent()
+      : kind === 'plain'
+        ? state('ok', 'Read at each backup')
+        : !nbdUri
+          ? state('warn', 'Not served')
+          : out?.failingSince
+            ? state('warn', 'Cannot send its log')
+            : log?.protectedNow === false
+              ? state('warn', 'Served, but not backed up')
+              : state('ok', 'Served');
+  return hop(
+    server,
+    'storage',
+    condition,
+    log
+      ? joined([
+          `Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`,
+          out && (out.unsentBytes > 0 ? `${bytes(out.unsentBytes)} not sent` : 'all sent'),
+        ])
+      : device,
+    out?.trouble,
+  );
 }
 
 function standby({ storage: server, state: word, nbdUri }) {
-  return hop(server, 'standby',
-    word === 'UNKNOWN' ? silent() : nbdUri ? state('ok', 'Served') : state('warn', 'Not served'));
+  return hop(
+    server,
+    'standby',
+    word === 'UNKNOWN' ? silent() : nbdUri ? state('ok', 'Served') : state('warn', 'Not served'),
+  );
 }
 
 function proxy({ server, state: word, since, spool }, volume) {
   if (word !== 'UP') return hop(server, 'proxy', silent(since));
   const stuck = spool?.deliveries.find(one => one.failingSince || one.lagSeconds > LATE_SECONDS);
   const isInUse = volume.hops.storage?.proxy === server || spool?.diffs > 0;
-  return hop(server, 'proxy',
-    stuck ? state('warn', `Waits for ${stuck.archive}`)
+  return hop(
+    server,
+    'proxy',
+    stuck
+      ? state('warn', `Waits for ${stuck.archive}`)
       : state('ok', isInUse ? 'Forwarding' : 'Ready'),
-    spool?.diffs > 0 ? `${count(spool.diffs, 'diff')} waiting · ${bytes(spool.bytes)}` : 'Nothing waits',
-    stuck?.trouble);
+    spool?.diffs > 0
+      ? `${count(spool.diffs, 'diff')} waiting · ${bytes(spool.bytes)}`
+      : 'Nothing waits',
+    stuck?.trouble,
+  );
 }
 
 function archive(copy, volume) {
   const role = copy.server === volume.primary ? 'primary archive' : 'archive';
   if (copy.state !== 'UP') return hop(copy.server, role, silent(copy.since));
-  const isTroubled = live.overview.findings.some(({ finding }) => finding.volume === volume.name
-    && (finding.server ?? volume.primary) === copy.server);
-  return hop(copy.server, role,
+  const isTroubled = live.overview.findings.some(
+    ({ finding }) =>
+      finding.volume === volume.name && (finding.server ?? volume.primary) === copy.server,
+  );
+  return hop(
+    copy.server,
+    role,
     copy.upToDateAt
-      ? state(isTroubled || copy.chain?.missing ? 'warn' : 'ok', `Up to ${moment(copy.upToDateAt, now())}`)
+      ? state(
+          isTroubled || copy.chain?.missing ? 'warn' : 'ok',
+          `Up to ${moment(copy.upToDateAt, now())}`,
+        )
       : state('bad', 'No restore point'),
     joined([
       copy.storedBytes != null && `${bytes(copy.storedBytes)} stored`,
       copy.behindDiffs > 0 && `${count(copy.behindDiffs, 'diff')} behind`,
     ]),
-    copy.chain?.missing);
+    copy.chain?.missing,
+  );
 }

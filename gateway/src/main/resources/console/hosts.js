@@ -2,7 +2,7 @@
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';
-import { capitalUnlessName, findingCard } from './findings.js';
+import { capitalUnlessName, firstFindings } from './findings.js';
 import { capital, count, minute, names } from './format.js';
 import { isStale, live } from './live.js';
 import { TONES, ago, card, diskUse, hero, state, table } from './parts.js';
@@ -17,26 +17,58 @@ const isAway = server => server.state !== 'UP';
 export function Hosts() {
   const { servers, findings, temporal } = live.overview;
   if (servers.length === 0) {
-    return hero('unknown', 'Hosts are not shown',
-      'Your pass covers only some volumes. Hosts need a pass for all of them.');
+    return hero(
+      'unknown',
+      'Hosts are not shown',
+      'Your pass covers only some volumes. Hosts need a pass for all of them.',
+    );
   }
   const hosts = [...Map.groupBy(servers, server => server.node)];
   const ofServers = findings.filter(one => !one.finding.volume);
-  const withData = servers.filter(server => ['archive', 'storage', 'proxy'].includes(roleOf(server)));
+  const withData = servers.filter(server =>
+    ['archive', 'storage', 'proxy'].includes(roleOf(server)),
+  );
   return [
     verdict(hosts, servers, ofServers),
-    ofServers.slice(0, FINDINGS_MAX).map(findingCard),
-    card('hosts', 'Hosts',
-      el('p', temporal === 'UP'
-        ? state('ok', 'Temporal answers')
-        : state('bad', 'Temporal does not answer')),
-      table([['Host'], ['State'], ['Place', 'w'], ['Servers']], hosts.map(hostRow))),
-    card('servers', 'Servers', null, table(
-      [['Server'], ['Role'], ['State'], ['Host', 'w'], ['Address', 'x'], ['Version', 'x'],
-        ['Running for', 'w r'], ['Certificate', 'w r']],
-      servers.map(serverRow))),
-    card('disks', 'Disks', el('p', 'Servers on one file system show the same numbers'),
-      el('ul.rows', withData.map(one => diskUse(one, `${roleOf(one)} on ${one.node}`)))),
+    firstFindings(ofServers, FINDINGS_MAX),
+    card(
+      'hosts',
+      'Hosts',
+      el(
+        'p',
+        temporal === 'UP'
+          ? state('ok', 'Temporal answers')
+          : state('bad', 'Temporal does not answer'),
+      ),
+      table([['Host'], ['State'], ['Place', 'w'], ['Servers']], hosts.map(hostRow)),
+    ),
+    card(
+      'servers',
+      'Servers',
+      null,
+      table(
+        [
+          ['Server'],
+          ['Role'],
+          ['State'],
+          ['Host', 'w'],
+          ['Address', 'x'],
+          ['Version', 'x'],
+          ['Running for', 'w r'],
+          ['Certificate', 'w r'],
+        ],
+        servers.map(serverRow),
+      ),
+    ),
+    card(
+      'disks',
+      'Disks',
+      el('p', 'Servers on one file system show the same numbers'),
+      el(
+        'ul.rows',
+        withData.map(one => diskUse(one, `${roleOf(one)} on ${one.node}`)),
+      ),
+    ),
   ];
 }
 
@@ -61,11 +93,16 @@ function hostRow([host, servers]) {
     'data-name': host,
     cells: [
       el('b.i.host', host),
-      away === 0 ? state('ok', 'Up')
-        : away < servers.length ? state('warn', `${count(away, 'server')} away`)
+      away === 0
+        ? state('ok', 'Up')
+        : away < servers.length
+          ? state('warn', `${count(away, 'server')} away`)
           : state('bad', 'No answer'),
       labels.length > 0 ? joined([...new Set(labels)]) : 'no labels',
-      el('span.servers', servers.map(server => el('kbd', server.name))),
+      el(
+        'span.servers',
+        servers.map(server => el('kbd', server.name)),
+      ),
     ],
   };
 }
@@ -82,10 +119,13 @@ function serverRow(server) {
       [serverState(server), why && el('p.why', { title: why }, capitalUnlessName(why))],
       server.node,
       el('code', server.address),
-      server.software ?? '–',
+      server.software?.replace(/^backstay /, '') ?? '–',
       server.started && !isAway(server) ? ago(server.started, '') : '–',
-      days == null ? '–'
-        : days < CERTIFICATE_DAYS_MIN ? state('warn', count(days, 'day')) : count(days, 'day'),
+      days == null
+        ? '–'
+        : days < CERTIFICATE_DAYS_MIN
+          ? state('warn', count(days, 'day'))
+          : count(days, 'day'),
     ],
   };
 }

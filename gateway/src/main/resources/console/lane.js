@@ -12,7 +12,7 @@ const TRACK_HEIGHT = 28;
 const LANE_HEIGHT = 88;
 
 const SNAP_PIXELS = 7;
-const TICK_PIXELS = 85;
+const TICK_PIXELS = 75;
 const CHARACTER_PIXELS = 6.3;
 const TAG_CHARACTERS_MAX = 24;
 
@@ -39,19 +39,27 @@ export function Lane({ volume, archive, lane, inner, point, choose }) {
   const steps = (data?.steps ?? []).filter(step => inside(step.first) || inside(step.last));
   const marks = (data?.marks ?? []).filter(mark => inside(mark.time));
   const gaps = (data?.gaps ?? []).filter(gap => x(gap.to) > 0 && x(gap.from) < width);
-  const note = data ? count(steps.reduce((sum, step) => sum + step.points, 0), 'point') : '';
+  const note = data
+    ? count(
+        steps.reduce((sum, step) => sum + step.points, 0),
+        'point',
+      )
+    : '';
 
   /** A single point or a mark is hard to hit exactly, so it attracts the pointer. */
   function choiceAt(event) {
     const box = svg.current.getBoundingClientRect();
     const at = clamp(event.clientX - box.left, 0, width);
-    const nearest = times => times
-      .filter(time => Math.abs(x(time) - at) <= SNAP_PIXELS)
-      .sort((one, other) => Math.abs(x(one) - at) - Math.abs(x(other) - at))[0];
+    const nearest = times =>
+      times
+        .filter(time => Math.abs(x(time) - at) <= SNAP_PIXELS)
+        .sort((one, other) => Math.abs(x(one) - at) - Math.abs(x(other) - at))[0];
     const isAbove = event.clientY - box.top < TRACK_TOP;
-    return (isAbove && nearest(marks.map(mark => mark.time)))
-      || nearest(steps.map(step => step.last).filter(inside))
-      || new Date(lane.from + (at / width) * lane.span.length).toISOString();
+    return (
+      (isAbove && nearest(marks.map(mark => mark.time))) ||
+      nearest(steps.map(step => step.last).filter(inside)) ||
+      new Date(lane.from + (at / width) * lane.span.length).toISOString()
+    );
   }
 
   const events = {
@@ -64,28 +72,46 @@ export function Lane({ volume, archive, lane, inner, point, choose }) {
     onPointerLeave: () => setPointer(null),
   };
   const isCursorHere = !inner && inside(point?.time);
-  return el('div.lane', { 'data-span': lane.span.name },
+  return el(
+    'div.lane',
+    { 'data-span': lane.span.name },
     el('p', el('b', lane.span.name), note),
-    el('svg', { ref: svg, ...events }, width > 0 && [
-      inner && lens(x(inner.from), x(inner.to), width),
-      el('rect.track', { width, y: TRACK_TOP, height: TRACK_HEIGHT, rx: 3 }),
-      data && el('path.quiet', { d: continuous(data, x) }),
-      el('path.points', { d: points(steps, data?.stepMillis / lane.span.length * width, x) }),
-      gaps.map(gap => el('rect.gap',
-        { x: x(gap.from), width: Math.max(2, x(gap.to) - x(gap.from)), y: TRACK_TOP, height: TRACK_HEIGHT },
-        el('title', `Gap: ${gap.why}`))),
-      ticks(lane, Math.max(2, width / TICK_PIXELS)).map(tick => tickMark(tick, x(tick.time), width)),
-      !pointer && tags(marks, gaps, x, width, isCursorHere ? x(point.time) : null),
-      inner && frame(x(inner.from), x(inner.to)),
-      isCursorHere && [
-        el('rect.cursor', { x: x(point.time) - 1.5, y: 12, width: 3, height: 40, rx: 1.5 }),
-        !pointer && flag(clock(point.time), x(point.time), width),
+    el(
+      'svg',
+      { ref: svg, ...events },
+      width > 0 && [
+        inner && lens(x(inner.from), x(inner.to), width),
+        el('rect.track', { width, y: TRACK_TOP, height: TRACK_HEIGHT, rx: 3 }),
+        data && el('path.quiet', { d: continuous(data, x) }),
+        el('path.points', { d: points(steps, (data?.stepMillis / lane.span.length) * width, x) }),
+        gaps.map(gap =>
+          el(
+            'rect.gap',
+            {
+              x: x(gap.from),
+              width: Math.max(2, x(gap.to) - x(gap.from)),
+              y: TRACK_TOP,
+              height: TRACK_HEIGHT,
+            },
+            el('title', `Gap: ${gap.why}`),
+          ),
+        ),
+        ticks(lane, Math.max(2, width / TICK_PIXELS)).map(tick =>
+          tickMark(tick, x(tick.time), width),
+        ),
+        !pointer && tags(marks, gaps, x, width, isCursorHere ? x(point.time) : null),
+        inner && frame(x(inner.from), x(inner.to)),
+        isCursorHere && [
+          el('rect.cursor', { x: x(point.time) - 1.5, y: 12, width: 3, height: 40, rx: 1.5 }),
+          !pointer && flag(clock(point.time), x(point.time), width),
+        ],
+        pointer && [
+          el('path.pointer', { d: `M${x(pointer)} 16v34` }),
+          flag(full(pointer), x(pointer), width),
+        ],
       ],
-      pointer && [
-        el('path.pointer', { d: `M${x(pointer)} 16v34` }),
-        flag(full(pointer), x(pointer), width),
-      ],
-    ]));
+    ),
+  );
 }
 
 function useWidth(element) {
@@ -126,11 +152,13 @@ function continuous(data, x) {
 
 /** Neighbouring steps overlap a little, so that dense points form one bar. */
 function points(steps, stepWidth, x) {
-  return steps.map((step, i) => {
-    const joins = steps[i + 1]?.index === step.index + 1 && step.continuous;
-    const right = joins ? x(steps[i + 1].first) : x(step.last);
-    return bar(x(step.first) - 1.25, Math.min(right, x(step.last) + 2 * stepWidth) + 1.25);
-  }).join('');
+  return steps
+    .map((step, i) => {
+      const joins = steps[i + 1]?.index === step.index + 1 && step.continuous;
+      const right = joins ? x(steps[i + 1].first) : x(step.last);
+      return bar(x(step.first) - 1.25, Math.min(right, x(step.last) + 2 * stepWidth) + 1.25);
+    })
+    .join('');
 }
 
 /** Leads the eye from the window to the lane below. */
@@ -138,23 +166,32 @@ function lens(left, right, width) {
   const [top, bottom] = [TRACK_TOP + TRACK_HEIGHT + 1, LANE_HEIGHT + TRACK_TOP];
   const curve = (from, to) => `${from} ${bottom - 12} ${to} ${top + 30}`;
   return el('path.lens', {
-    d: `M${left} ${top}H${right}C${curve(right, width)} ${width} ${bottom}H0`
-      + `C0 ${top + 30} ${left} ${bottom - 12} ${left} ${top}z`,
+    d:
+      `M${left} ${top}H${right}C${curve(right, width)} ${width} ${bottom}H0` +
+      `C0 ${top + 30} ${left} ${bottom - 12} ${left} ${top}z`,
   });
 }
 
 function frame(left, right) {
   const width = Math.max(6, right - left);
-  return el('rect.window',
-    { x: (left + right - width) / 2, y: TRACK_TOP - 1, width, height: TRACK_HEIGHT + 2, rx: 2 });
+  return el('rect.window', {
+    x: (left + right - width) / 2,
+    y: TRACK_TOP - 1,
+    width,
+    height: TRACK_HEIGHT + 2,
+    rx: 2,
+  });
 }
 
 function tickMark({ text }, at, width) {
-  const half = text.length * CHARACTER_PIXELS / 2;
-  return at > half - 8 && at < width - half + 8 && [
-    el('path.tick', { d: `M${at} ${TRACK_TOP + TRACK_HEIGHT}v4` }),
-    el('text', { x: at, y: 64 }, text),
-  ];
+  const half = (text.length * CHARACTER_PIXELS) / 2;
+  return (
+    at > half - 8 &&
+    at < width - half + 8 && [
+      el('path.tick', { d: `M${at} ${TRACK_TOP + TRACK_HEIGHT}v4` }),
+      el('text', { x: at, y: 64 }, text),
+    ]
+  );
 }
 
 function flag(text, at, laneWidth) {
@@ -169,10 +206,14 @@ function flag(text, at, laneWidth) {
 /** The marks above the track: first their shapes, then as many words as fit between them. */
 function tags(marks, gaps, x, width, cursor) {
   const taken = cursor === null ? [] : [[cursor - 46, cursor + 34]];
-  const take = (left, right) => left > -8 && right < width + 20
-    && taken.every(([from, to]) => right <= from || left >= to) && taken.push([left, right]);
-  const word = (text, left) => take(left, left + text.length * CHARACTER_PIXELS + 4)
-    && el('text.tag', { x: left + 2, y: 13 }, text);
+  const take = (left, right) =>
+    left > -8 &&
+    right < width + 20 &&
+    taken.every(([from, to]) => right <= from || left >= to) &&
+    taken.push([left, right]);
+  const word = (text, left) =>
+    take(left, left + text.length * CHARACTER_PIXELS + 4) &&
+    el('text.tag', { x: left + 2, y: 13 }, text);
   const shown = Object.keys(SHAPES)
     .flatMap(kind => marks.filter(mark => mark.kind === kind))
     .filter(mark => take(x(mark.time) - 7, x(mark.time) + 7));
@@ -187,4 +228,4 @@ function tags(marks, gaps, x, width, cursor) {
 }
 
 const shortened = text =>
-  (text.length > TAG_CHARACTERS_MAX ? text.slice(0, TAG_CHARACTERS_MAX - 1) + '…' : text);
+  text.length > TAG_CHARACTERS_MAX ? text.slice(0, TAG_CHARACTERS_MAX - 1) + '…' : text;

@@ -50,7 +50,8 @@ async function keepConnected(stopped) {
     describeSession().catch(() => {});
     const error = await readEvents(stopped).catch(failure => failure);
     if (stopped.aborted) return;
-    live.error = error instanceof Failure ? error : new Failure({ message: 'the connection broke' });
+    live.error =
+      error instanceof Failure ? error : new Failure({ message: 'the connection broke' });
     changed();
     pause = live.overview === before ? Math.min(2 * pause, RETRY_AFTER_MAX) : SECOND / 2;
     await new Promise(resolve => setTimeout(resolve, pause * (0.5 + Math.random() / 2)));
@@ -64,7 +65,7 @@ async function readEvents(stopped) {
     const signal = AbortSignal.any([stopped, silent.signal]);
     const response = await send('GET', '/events', { signal });
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = '', read; !(read = await reader.read()).done; ) {
+    for (let rest = '', read; !(read = await reader.read()).done;) {
       clearTimeout(timer);
       timer = setTimeout(() => silent.abort(), SILENCE_MAX);
       const events = (rest + read.value).split('\n\n');

@@ -30,7 +30,8 @@ export function useChosenPoint(volume, parameters, every = 5 * SECOND) {
   const isNewest = at === undefined && gid === undefined;
   const { data, error, isCurrent } = useAnswer(
     volumePath(volume, '/point', { at, gid, archive, maxGap: at && ANY_GAP }),
-    { every: isNewest ? every : 0, delay: at ? 60 : 0 });
+    { every: isNewest ? every : 0, delay: at ? 60 : 0 },
+  );
   const moment = millis(at ?? data?.point.time);
   return {
     point: data?.point,
@@ -62,15 +63,22 @@ function MomentField({ chosen }) {
     chosen.choose(time > now() ? {} : { at: time.toISOString() });
     return setDraft(null);
   }
-  const step = (id, label, sign, choice) => el('button', {
-    id,
-    'aria-label': label,
-    'aria-disabled': !choice,
-    onClick: () => choice && chosen.choose(choice),
-  }, sign);
-  return el('div.field',
+  const step = (id, label, sign, choice) =>
+    el(
+      'button',
+      {
+        id,
+        'aria-label': label,
+        'aria-disabled': !choice,
+        onClick: () => choice && chosen.choose(choice),
+      },
+      sign,
+    );
+  return el(
+    'div.field',
     el('label', { for: 'moment' }, 'Moment ', el('small', `in ${zone(chosen.moment ?? now())}`)),
-    el('div.seg',
+    el(
+      'div.seg',
       step('previous-point', 'Previous point', '‹', chosen.previous),
       el('input#moment', {
         ref: input,
@@ -85,10 +93,12 @@ function MomentField({ chosen }) {
           setDraft(null);
         },
       }),
-      step('next-point', 'Next point', '›', chosen.next)));
+      step('next-point', 'Next point', '›', chosen.next),
+    ),
+  );
 }
 
-/** "2027-01-12 09:41:24" in the browser's zone. The seconds, the time or the date may be missing. */
+/** "2027-01-12 09:41:24" in the browser's zone. Seconds, time or date may be missing. */
 function parse(text) {
   const [, date, hour = '0', rest = ':00'] =
     text.trim().match(/^(\d{4}-\d\d-\d\d)?[ T]*(?:(\d\d?)(:\d\d(?::\d\d)?))?$/) ?? [];

@@ -4,9 +4,21 @@
 import { h } from '/vendor/preact.js';
 import { coversAll, now, useAnswer } from './api.js';
 import { el, joined } from './dom.js';
-import { findingCard, unknownList } from './findings.js';
+import { firstFindings, unknownList } from './findings.js';
 import {
-  DAY, SECOND, bytes, capital, clock, count, date, day, duration, millis, minute, moment, names,
+  DAY,
+  SECOND,
+  bytes,
+  capital,
+  clock,
+  count,
+  date,
+  day,
+  duration,
+  millis,
+  minute,
+  moment,
+  names,
   zone,
 } from './format.js';
 import { age, isStale, live } from './live.js';
@@ -21,11 +33,9 @@ const RUNNING_MAX = 4;
 export function Overview() {
   const overview = live.overview;
   const { findings, rows } = overview;
-  const more = findings.length - FINDINGS_MAX;
   return [
     verdict(overview),
-    findings.slice(0, FINDINGS_MAX).map(findingCard),
-    more > 0 && el('p', el('a', { href: link('findings') }, `Show ${count(more, 'more finding')}`)),
+    firstFindings(findings, FINDINGS_MAX),
     unknownList(overview),
     rows.length > 0 && findings.length === 0 && figures(rows),
     h(Rows, { first: ROWS_FIRST }),
@@ -44,14 +54,21 @@ export function Volumes() {
 
 function verdict({ rows, findings, level, time, unprotected }) {
   if (isStale()) {
-    return hero('unknown', `No news since ${moment(time, now())}`,
+    return hero(
+      'unknown',
+      `No news since ${moment(time, now())}`,
       'Whether everything can be restored is unknown. Backups do not depend on the console. ',
-      "To find out, type 'backstay check' on a host.");
+      "To find out, type 'backstay check' on a host.",
+    );
   }
-  const todo = findings.length > 1 ? 'Begin with the first finding.'
-    : findings.length === 1 ? 'The finding below says what to do.'
-      : level === 'OK' ? 'Nothing needs you now.'
-        : "Type 'backstay doctor' on a host to find out more.";
+  const todo =
+    findings.length > 1
+      ? 'Begin with the first finding.'
+      : findings.length === 1
+        ? 'The finding below says what to do.'
+        : level === 'OK'
+          ? 'Nothing needs you now.'
+          : "Type 'backstay doctor' on a host to find out more.";
   if (rows.length === 0) {
     return level === 'UNKNOWN'
       ? hero('unknown', 'The state of the backups is unknown', todo)
@@ -68,32 +85,51 @@ function verdict({ rows, findings, level, time, unprotected }) {
     return hero('bad', `${list(lost)} cannot be restored`, doubt, others, todo);
   }
   if (unsure.length > 0) {
-    return hero(level === 'CRITICAL' ? 'bad' : 'unknown',
-      `No archive answers for ${list(unsure)}`, others, todo);
+    return hero(
+      level === 'CRITICAL' ? 'bad' : 'unknown',
+      `No archive answers for ${list(unsure)}`,
+      others,
+      todo,
+    );
   }
   const troubled = rows.filter(row => row.level !== 'OK');
   if (troubled.length > 0) {
     const verb = troubled.length === 1 ? 'needs' : 'need';
-    return hero(TONES[level], `${list(troubled)} ${verb} attention`,
-      `Everything can still be restored, ${reach}. `, todo);
+    return hero(
+      TONES[level],
+      `${list(troubled)} ${verb} attention`,
+      `Everything can still be restored, ${reach}. `,
+      todo,
+    );
   }
   if (level !== 'OK') {
-    return hero(TONES[level], 'Everything can be restored, but the group needs attention',
-      `${inventory(rows)}, ${reach}. `, todo);
+    return hero(
+      TONES[level],
+      'Everything can be restored, but the group needs attention',
+      `${inventory(rows)}, ${reach}. `,
+      todo,
+    );
   }
   return unprotected.length > 0
-    ? hero('ok', 'Everything that is backed up can be restored', `${inventory(rows)}. `,
-      `There is no backup of ${list(unprotected)}.`)
+    ? hero(
+        'ok',
+        'Everything that is backed up can be restored',
+        `${inventory(rows)}. `,
+        `There is no backup of ${list(unprotected)}.`,
+      )
     : hero('ok', 'Everything can be restored', `${inventory(rows)}. `, todo);
 }
 
 function inventory(rows) {
   const machines = rows.filter(row => row.kind === 'MACHINE').length;
   const volumes = rows.length - machines;
-  return joined([
-    machines > 0 && count(machines, 'virtual machine'),
-    (volumes > 0 || machines === 0) && count(volumes, 'volume'),
-  ], ' and ').join('');
+  return joined(
+    [
+      machines > 0 && count(machines, 'virtual machine'),
+      (volumes > 0 || machines === 0) && count(volumes, 'volume'),
+    ],
+    ' and ',
+  ).join('');
 }
 
 /** The moment up to which all of the rows can be restored. */
@@ -109,34 +145,74 @@ function figures(rows) {
     if (some.length === 0) return null;
     const time = oldest(some);
     const value = date(time) === date(now()) ? clock(time) : `${day(time)}, ${clock(time)}`;
-    return figure(name, [value, el('small', ` ${zone(time)}`)],
-      `${duration(now() - time)} ago at most`);
+    return figure(
+      name,
+      [value, el('small', ` ${zone(time)}`)],
+      `${duration(now() - time)} ago at most`,
+    );
   };
   const proofs = rows.filter(row => row.proven).map(row => millis(row.proven));
-  return el('dl#figures.card.stats',
+  return el(
+    'dl#figures.card.stats',
     figure('Restorable', isStale() ? 'Unknown' : share(good), `confirmed ${duration(age())} ago`),
-    upTo('Continuous, up to', good.filter(row => row.backup === 'continuous')),
-    upTo('Backups, up to', good.filter(row => row.backup !== 'continuous')),
-    figure('Proven this week', share(proofs.filter(time => now() - time < 7 * DAY)),
+    upTo(
+      'Continuous, up to',
+      good.filter(row => row.backup === 'continuous'),
+    ),
+    upTo(
+      'Backups, up to',
+      good.filter(row => row.backup !== 'continuous'),
+    ),
+    figure(
+      'Proven this week',
+      share(proofs.filter(time => now() - time < 7 * DAY)),
       proofs.length > 0
         ? `newest proof ${duration(now() - Math.max(...proofs))} ago`
-        : 'nothing was verified yet'));
+        : 'nothing was verified yet',
+    ),
+  );
 }
 
 function unprotected(machines) {
-  return machines.length > 0 && card('unprotected', 'Machines without a backup', null,
-    el('div.form.narrow',
-      el('p', names(machines.map(one => `${one.name} on ${one.host}`), 12), '.'),
-      el('p.note', `To back up ${machines[0].name}, type on `, el('b', machines[0].host), ':'),
-      command(commandLine('vm', 'add', machines[0].name))));
+  return (
+    machines.length > 0 &&
+    card(
+      'unprotected',
+      'Machines without a backup',
+      null,
+      el(
+        'div.form.narrow',
+        el(
+          'p',
+          names(
+            machines.map(one => `${one.name} on ${one.host}`),
+            12,
+          ),
+          '.',
+        ),
+        el('p.note', `To back up ${machines[0].name}, type on `, el('b', machines[0].host), ':'),
+        command(commandLine('vm', 'add', machines[0].name)),
+      ),
+    )
+  );
 }
 
 function archives(servers) {
   const all = servers.filter(server => server.role.toLowerCase() === 'archive');
-  return all.length > 0 && card('archives', 'Archives',
-    el('a', { href: link('hosts') }, 'Hosts and disks'),
-    el('ul.rows', all.map(server =>
-      diskUse(server, joined([`on ${server.node}`, ...Object.values(server.labels)], ', ')))));
+  return (
+    all.length > 0 &&
+    card(
+      'archives',
+      'Archives',
+      el('a', { href: link('hosts') }, 'Hosts and disks'),
+      el(
+        'ul.rows',
+        all.map(server =>
+          diskUse(server, joined([`on ${server.node}`, ...Object.values(server.labels)], ', ')),
+        ),
+      ),
+    )
+  );
 }
 
 function Running({ running }) {
@@ -145,20 +221,34 @@ function Running({ running }) {
     .filter(one => one.next && millis(one.next) > now())
     .sort((one, other) => millis(one.next) - millis(other.next));
   const more = running.length - RUNNING_MAX;
-  return card('running', 'Running now', el('a', { href: link('runs') }, 'All runs'),
+  return card(
+    'running',
+    'Running now',
+    el('a', { href: link('runs') }, 'All runs'),
     running.length > 0
       ? el('ul.rows', running.slice(0, RUNNING_MAX).map(operation))
       : empty(isStale() ? 'Unknown.' : 'Nothing is running.'),
-    (more > 0 || next) && el('footer', more > 0
-      ? `${more} more are running.`
-      : `Next: schedule ${next.schedule} at ${minute(next.next, now())}.`));
+    (more > 0 || next) &&
+      el(
+        'footer',
+        more > 0
+          ? `${more} more are running.`
+          : `Next: schedule ${next.schedule} at ${minute(next.next, now())}.`,
+      ),
+  );
 }
 
 function operation({ kind, volume, server, bytesDone, bytesTotal, waiting }) {
   const name = `${capital(kind.replaceAll('-', ' '))} of ${volume}`;
-  return el('li',
-    el('p', el('b', name), `at ${server}`,
-      bytesTotal > 0 && el('span', `${bytes(bytesDone)} of ${bytes(bytesTotal)}`)),
+  return el(
+    'li',
+    el(
+      'p',
+      el('b', name),
+      `at ${server}`,
+      bytesTotal > 0 && el('span', `${bytes(bytesDone)} of ${bytes(bytesTotal)}`),
+    ),
     el('progress', { max: bytesTotal || 1, value: bytesDone ?? 0, 'aria-label': name }),
-    waiting && el('p.trouble', state('warn', `Waits for ${waiting.text}`)));
+    waiting && el('p.trouble', state('warn', `Waits for ${waiting.text}`)),
+  );
 }

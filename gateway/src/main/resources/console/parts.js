@@ -20,33 +20,57 @@ export function state(tone, word, extraClass = '') {
 
 /** The answer at the top of a page. */
 export function hero(tone, title, ...text) {
-  return el('div#verdict.hero', { 'data-state': tone },
+  return el(
+    'div#verdict.hero',
+    { 'data-state': tone },
     el('i', { class: tone }),
-    el('div', el('h1', { 'aria-live': 'polite' }, title), el('p', ...text)));
+    el('div', el('h1', { 'aria-live': 'polite' }, title), el('p', ...text)),
+  );
 }
 
 /** A section with a heading. "aside" goes to the right of the heading. */
 export function card(id, title, aside, ...content) {
-  return el('section.card', { id, key: id, 'aria-labelledby': `${id}-title` },
+  return el(
+    'section.card',
+    { id, key: id, 'aria-labelledby': `${id}-title` },
     el('header', el('h2', { id: `${id}-title` }, title), aside),
-    ...content);
+    ...content,
+  );
 }
 
 /** Columns are [heading, classes]; each row is { key, cells, ...attributes of the row }. */
 export function table(columns, rows) {
-  return el('table',
-    el('thead', el('tr', columns.map(([heading, classes]) =>
-      el('th', { scope: 'col', class: classes }, heading)))),
-    el('tbody', rows.map(({ cells, ...attributes }) =>
-      el('tr', attributes, cells.map((cell, i) => el('td', { class: columns[i][1] }, cell))))));
+  return el(
+    'table',
+    el(
+      'thead',
+      el(
+        'tr',
+        columns.map(([heading, classes]) => el('th', { scope: 'col', class: classes }, heading)),
+      ),
+    ),
+    el(
+      'tbody',
+      rows.map(({ cells, ...attributes }) =>
+        el(
+          'tr',
+          attributes,
+          cells.map((cell, i) => el('td', { class: columns[i][1] }, cell)),
+        ),
+      ),
+    ),
+  );
 }
 
 /** A list of [term, ...descriptions]. Terms without a description are left out. */
 export function facts(entries) {
-  return el('dl.facts', entries.map(([term, ...descriptions]) => {
-    const given = descriptions.filter(Boolean);
-    return given.length > 0 && [el('dt', term), given.map(one => el('dd', one))];
-  }));
+  return el(
+    'dl.facts',
+    entries.map(([term, ...descriptions]) => {
+      const given = descriptions.filter(Boolean);
+      return given.length > 0 && [el('dt', term), given.map(one => el('dd', one))];
+    }),
+  );
 }
 
 export const empty = (...text) => el('p.empty', ...text);
@@ -72,41 +96,58 @@ export function filterField(label, value, onChange) {
 export function diskUse(server, ...description) {
   const disk = server.disk;
   if (!disk || isStale()) {
-    return el('li', el('p', el('b', server.name), ...description,
-      el('span', state('unknown', 'No answer'))));
+    return el(
+      'li',
+      el('p', el('b', server.name), ...description, el('span', state('unknown', 'No answer'))),
+    );
   }
   const used = disk.totalBytes - disk.freeBytes;
   const fullIn = disk.secondsToFull ? ` · full in ${duration(disk.secondsToFull * SECOND)}` : '';
-  return el('li',
-    el('p', el('b', server.name), ...description,
-      el('span', `${bytes(used)} of ${bytes(disk.totalBytes)}${fullIn}`)),
+  return el(
+    'li',
+    el(
+      'p',
+      el('b', server.name),
+      ...description,
+      el('span', `${bytes(used)} of ${bytes(disk.totalBytes)}${fullIn}`),
+    ),
     el('progress', {
       class: disk.trouble ? 'amber' : 'grey',
       max: disk.totalBytes,
       value: used,
       'aria-label': `Used space on the disk of ${server.name}`,
     }),
-    disk.trouble && el('p.trouble', state('warn', capital(disk.trouble))));
+    disk.trouble && el('p.trouble', state('warn', capital(disk.trouble))),
+  );
 }
 
 /** An error of the API: what happened, what was found, and what to do next. */
 export function failure(error) {
-  return el('div.failure', { role: 'alert' },
+  return el(
+    'div.failure',
+    { role: 'alert' },
     el('p', el('span.bad', capital(error.message))),
     error.found && el('p', capital(error.found)),
-    error.next && el('p', 'Next: ', error.next));
+    error.next && el('p', 'Next: ', error.next),
+  );
 }
 
 /** Why the pass does not allow something, and how to get one that does. */
 export function missingRight(right) {
   if (may(right) || !session.pass) return null;
   const end = session.pass.until[right];
-  return el('div.missing', { id: `missing-${right}` },
-    el('p.note', end
-      ? `Your right to ${RIGHTS[right]} ended at ${minute(end, now())}.`
-      : `Your pass does not allow you to ${RIGHTS[right]}.`,
-    ' An operator gets a new link with:'),
-    command('backstay console'));
+  return el(
+    'div.missing',
+    { id: `missing-${right}` },
+    el(
+      'p.note',
+      end
+        ? `Your right to ${RIGHTS[right]} ended at ${minute(end, now())}.`
+        : `Your pass does not allow you to ${RIGHTS[right]}.`,
+      ' An operator gets a new link with:',
+    ),
+    command('backstay console'),
+  );
 }
 
 /** A command line from its words, quoted for bash and zsh. Empty words are left out. */
@@ -119,9 +160,10 @@ export function commandLine(...words) {
 function quoted(word) {
   if (/^[\w@%+:,./-]+$/.test(word)) return word;
   if (word.search(HIDDEN) < 0) return `'${word.replaceAll("'", "'\\''")}'`;
-  const escaped = character => [...new TextEncoder().encode(character)]
-    .map(byte => '\\x' + byte.toString(16).padStart(2, '0'))
-    .join('');
+  const escaped = character =>
+    [...new TextEncoder().encode(character)]
+      .map(byte => '\\x' + byte.toString(16).padStart(2, '0'))
+      .join('');
   return `$'${word.replace(/['\\]/g, '\\$&').replace(HIDDEN, escaped)}'`;
 }
 
@@ -143,7 +185,9 @@ function Command({ line }) {
   }
   // A line break after the dashes of an option would be hard to read.
   const words = line.split(/((?<= )--[a-z-]+)/).map((part, i) => (i % 2 ? el('span', part) : part));
-  return el('div.cmd',
+  return el(
+    'div.cmd',
     el('code', { ref: code }, words),
-    el('button', { type: 'button', onClick: copy, 'aria-live': 'polite' }, label));
+    el('button', { type: 'button', onClick: copy, 'aria-live': 'polite' }, label),
+  );
 }

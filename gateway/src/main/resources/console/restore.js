@@ -6,7 +6,7 @@ import { useActions } from './actions.js';
 import { may, now } from './api.js';
 import { el, joined } from './dom.js';
 import { download } from './download.js';
-import { SECOND, bytes, duration, millis, moment } from './format.js';
+import { MINUTE, SECOND, bytes, duration, millis, moment } from './format.js';
 import { momentField } from './moment.js';
 import { card, command, commandLine, failure, missingRight } from './parts.js';
 import { link } from './route.js';
@@ -23,46 +23,71 @@ export function Restore({ row, volume, chosen }) {
   const point = chosen.point;
   const ways = point ? waysToRestore(row, volume, chosen, actions) : [];
   const way = ways.find(one => one.id === how);
-  return card('restore', 'Restore', null, el('div.form',
-    momentField(chosen),
-    chosen.error && failure(chosen.error),
-    point && [
-      description(chosen),
-      el('div.choices', { role: 'radiogroup', 'aria-label': 'How to restore' }, ways.map(one =>
-        el('label',
-          el('input', {
-            type: 'radio',
-            name: 'how',
-            value: one.id,
-            checked: one === way,
-            onChange: () => setHow(one.id),
-          }),
-          el('b', one.title),
-          one.line && el('span.i.term', 'Terminal'),
-          one.text))),
-      // While another point is being looked up, nothing may be done with the previous one.
-      el('div#way.chosen-way', { inert: !chosen.isCurrent },
-        way.control,
-        way.line && command(way.line),
-        way.note && el('p.note', way.note),
-        way.right && missingRight(way.right)),
-      actions.outcome,
-    ]));
+  return card(
+    'restore',
+    'Restore',
+    null,
+    el(
+      'div.form',
+      momentField(chosen),
+      chosen.error && failure(chosen.error),
+      point && [
+        description(chosen),
+        el(
+          'div.choices',
+          { role: 'radiogroup', 'aria-label': 'How to restore' },
+          ways.map(one =>
+            el(
+              'label',
+              el('input', {
+                type: 'radio',
+                name: 'how',
+                value: one.id,
+                checked: one === way,
+                onChange: () => setHow(one.id),
+              }),
+              el('b', one.title),
+              one.line && el('span.i.term', 'Terminal'),
+              one.text,
+            ),
+          ),
+        ),
+        // While another point is being looked up, nothing may be done with the previous one.
+        el(
+          'div#way.chosen-way',
+          { inert: !chosen.isCurrent },
+          way.control,
+          way.line && command(way.line),
+          way.note && el('p.note', way.note),
+          way.right && missingRight(way.right),
+        ),
+        actions.outcome,
+      ],
+    ),
+  );
 }
 
 function description({ point, found }) {
   const gap = found.gapSeconds * SECOND;
   const isQuiet = found.evidence === 'nothing-written';
-  return el('p#chosen-point.note', { 'data-gid': point.gid },
-    el('b', `Point ${point.gid}, of ${moment(point.time, now())}`), el('br'),
+  return el(
+    'p#chosen-point.note',
+    { 'data-gid': point.gid },
+    el('b', `Point ${point.gid}, of ${moment(point.time, now())}`),
+    el('br'),
     joined([
-      gap < SECOND ? `${duration(now() - millis(point.time))} ago`
+      gap < SECOND
+        ? `${duration(now() - millis(point.time))} ago`
         : `${duration(gap)} before this moment`,
       gap >= SECOND && (isQuiet ? 'nothing was written in between' : 'later writes are not in it'),
+      gap < SECOND &&
+        millis(point.quietUntil) - millis(point.time) > MINUTE &&
+        `unchanged until ${moment(point.quietUntil, now())}`,
       point.label && `label ${point.label}`,
       PROOFS[point.proof],
       point.lockedUntil && `locked until ${moment(point.lockedUntil, now())}`,
-    ]));
+    ]),
+  );
 }
 
 function waysToRestore(row, volume, { point, archive, found }, actions) {
@@ -78,40 +103,52 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
       title: 'Single files',
       text: 'Browse and download',
       right: 'files',
-      control: may('files') && el('a#browse.button.main',
-        { href: link('files', name, { gid, archive }) }, 'Browse the files'),
+      control:
+        may('files') &&
+        el(
+          'a#browse.button.main',
+          { href: link('files', name, { gid, archive }) },
+          'Browse the files',
+        ),
     },
     {
       id: 'new-file',
       title: 'To a new file',
-      text: `An image of ${bytes(point.sizeBytes)}, on a host or as a download`,
+      text: `${bytes(point.sizeBytes)}, on a host or as a download`,
       right: 'run',
       control: [
         actions.button('#restore-file.main', 'Restore to a new file', 'restore', gid),
-        el('button#download-point', {
-          disabled: !may('files'),
-          title: may('files') ? undefined : 'Your pass does not allow you to read files',
-          onClick: () => download(name, { gid, archive: found.archive }),
-        }, 'Download the image'),
-        el('details.note', el('summary', 'To a path of your choice'),
-          command(commandLine('restore', name, which, '--to', `./${name}-${gid}.img`))),
+        el(
+          'button#download-point',
+          {
+            disabled: !may('files'),
+            title: may('files') ? undefined : 'Your pass does not allow you to read files',
+            onClick: () => download(name, { gid, archive: found.archive }),
+          },
+          'Download the image',
+        ),
+        el(
+          'details.note',
+          el('summary', 'To a path of your choice'),
+          command(commandLine('restore', name, which, '--to', `./${name}-${gid}.img`)),
+        ),
       ],
     },
     isMachine
       ? {
-        id: 'new-machine',
-        title: 'As a new machine',
-        text: 'With all its disks',
-        line: commandLine('vm', 'restore', row.name, '--as', `${row.name}-restored`, at),
-        note: 'Type it on the host that is to run the machine.',
-      }
+          id: 'new-machine',
+          title: 'As a new machine',
+          text: 'With all its disks',
+          line: commandLine('vm', 'restore', row.name, '--as', `${row.name}-restored`, at),
+          note: 'Type it on the host that is to run the machine.',
+        }
       : {
-        id: 'export',
-        title: 'Export over NBD',
-        text: 'At once, without a copy',
-        line: commandLine('export', name, which),
-        note: 'It prints the address to connect to.',
-      },
+          id: 'export',
+          title: 'Export over NBD',
+          text: 'At once, without a copy',
+          line: commandLine('export', name, which),
+          note: 'It prints the address to connect to.',
+        },
     {
       id: 'in-place',
       title: 'In place',

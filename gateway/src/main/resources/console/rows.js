@@ -12,33 +12,46 @@ import { link } from './route.js';
 const PAGE_SIZE = 50;
 
 const COLUMNS = [
-  ['Name'], ['State'], ['Newest point', 'r'], ['Last 48 hours', 'w history'], ['Backup', 'w'],
-  ['Copies', 'w'], ['Proven', 'w r'], ['Size', 'x r'],
+  ['Name'],
+  ['State'],
+  ['Newest point', 'r'],
+  ['Last 48 hours', 'w history'],
+  ['Backup', 'w'],
+  ['Copies', 'w'],
+  ['Proven', 'w r'],
+  ['Size', 'x r'],
 ];
 
 /** The row with this id, or the one that has a volume or a machine of this name. */
 export function findRow(name) {
   const rows = live.overview.rows;
-  return rows.find(row => row.id === name || row.volumes.includes(name))
-    ?? rows.find(row => row.name === name);
+  return (
+    rows.find(row => row.id === name || row.volumes.includes(name)) ??
+    rows.find(row => row.name === name)
+  );
 }
 
 /** The findings about a row's volumes and about the archives that keep them. */
 export function findingsOf(row) {
-  return live.overview.findings.filter(({ finding }) => (finding.volume
-    ? row.volumes.includes(finding.volume)
-    : row.copies.includes(finding.server) || finding.evidence.includes(row.why)));
+  return live.overview.findings.filter(({ finding }) =>
+    finding.volume
+      ? row.volumes.includes(finding.volume)
+      : row.copies.includes(finding.server) || finding.evidence.includes(row.why),
+  );
 }
 
 function isLost(row, archive) {
-  return findingsOf(row)
-    .some(({ finding }) => finding.kind === 'archive-lost' && finding.server === archive);
+  return findingsOf(row).some(
+    ({ finding }) => finding.kind === 'archive-lost' && finding.server === archive,
+  );
 }
 
 /** Whether it is certain that no archive has a point. */
 export function hasNothing(row) {
-  return row.restorable === 'NO'
-    || (row.restorable === 'UNKNOWN' && row.copies.every(archive => isLost(row, archive)));
+  return (
+    row.restorable === 'NO' ||
+    (row.restorable === 'UNKNOWN' && row.copies.every(archive => isLost(row, archive)))
+  );
 }
 
 /** The tone and the word for a row. */
@@ -54,8 +67,11 @@ export function stateOf(row) {
 }
 
 export const rowLink = (row, page = 'volumes') =>
-  el('a.i', { class: row.kind === 'MACHINE' ? 'vm' : 'vol', href: link(page, row.id) },
-    el('span', row.name));
+  el(
+    'a.i',
+    { class: row.kind === 'MACHINE' ? 'vm' : 'vol', href: link(page, row.id) },
+    el('span', row.name),
+  );
 
 /** Only the first rows are drawn, so that 500 volumes cost no more than a few. */
 export function Rows({ first = PAGE_SIZE }) {
@@ -65,24 +81,38 @@ export function Rows({ first = PAGE_SIZE }) {
   const all = live.overview.rows;
   const matching = all.filter(row => row.name.toLowerCase().includes(filter.trim().toLowerCase()));
   const left = matching.length - limit;
-  return card('rows', 'Machines and volumes',
+  return card(
+    'rows',
+    'Machines and volumes',
     all.length > 0 && filterField('Filter by name', filter, setFilter),
     matching.length > 0
-      ? table(COLUMNS, matching.slice(0, limit).map(row => tableRow(row, history)))
+      ? table(
+          COLUMNS,
+          matching.slice(0, limit).map(row => tableRow(row, history)),
+        )
       : nothing(all),
-    left > 0 && el('footer',
-      el('button#more-rows.quiet', { onClick: () => setLimit(limit + PAGE_SIZE) },
-        `Show ${Math.min(left, PAGE_SIZE)} more`),
-      `${limit} of ${matching.length}, worst first`));
+    left > 0 &&
+      el(
+        'footer',
+        el(
+          'button#more-rows.quiet',
+          { onClick: () => setLimit(limit + PAGE_SIZE) },
+          `Show ${Math.min(left, PAGE_SIZE)} more`,
+        ),
+        `${limit} of ${matching.length}, worst first`,
+      ),
+  );
 }
 
 function nothing(all) {
   if (all.length > 0) return empty('No name contains this text.');
   if (live.overview.level === 'UNKNOWN') return empty('The list of volumes is not known now.');
-  return el('div.form.narrow',
+  return el(
+    'div.form.narrow',
     el('p', 'Add a virtual machine or a disk in a terminal. It appears here within seconds.'),
     command('backstay vm add NAME'),
-    command('backstay volume add NAME --kind plain --device PATH'));
+    command('backstay volume add NAME --kind plain --device PATH'),
+  );
 }
 
 function tableRow(row, history) {
@@ -115,17 +145,29 @@ function copy(row, archive) {
 function strip(history) {
   if (!history) return el('i.strip.none', { role: 'img', 'aria-label': 'Not known' });
   const runs = pattern => [...history.matchAll(pattern)];
-  const path = (pattern, inset) => runs(pattern)
-    .map(run => `M${run.index} 0h${run[0].length - inset}v10H${run.index}z`)
-    .join('');
+  const path = (pattern, inset) =>
+    runs(pattern)
+      .map(run => `M${run.index} 0h${run[0].length - inset}v10H${run.index}z`)
+      .join('');
   const gaps = runs(/x+/g).length;
-  const kind = history.includes('=') ? 'Continuous' : history.includes('|') ? 'Points' : 'No points';
-  return el('svg.strip', {
-    viewBox: `0 0 ${history.length} 10`,
-    preserveAspectRatio: 'none',
-    role: 'img',
-    'aria-label': gaps ? `${kind}, ${count(gaps, 'gap')}` : kind,
-  },
-  el('path.points', { d: path(/=+/g, 0) + path(/\|/g, 0.2) }),
-  el('path.missed', { d: runs(/x+/g).map(run => `M${run.index} 5h${run[0].length}`).join('') }));
+  const kind = history.includes('=')
+    ? 'Continuous'
+    : history.includes('|')
+      ? 'Points'
+      : 'No points';
+  return el(
+    'svg.strip',
+    {
+      viewBox: `0 0 ${history.length} 10`,
+      preserveAspectRatio: 'none',
+      role: 'img',
+      'aria-label': gaps ? `${kind}, ${count(gaps, 'gap')}` : kind,
+    },
+    el('path.points', { d: path(/=+/g, 0) + path(/\|/g, 0.2) }),
+    el('path.missed', {
+      d: runs(/x/g)
+        .map(run => `M${run.index - 0.5} 10l2 -10`)
+        .join(''),
+    }),
+  );
 }

@@ -7,7 +7,16 @@ import { el, joined } from './dom.js';
 import { SECOND, bytes, capital, count, duration, full, millis, minute, names } from './format.js';
 import { isStale } from './live.js';
 import {
-  card, command, commandLine, empty, facts, failure, filterField, loading, state, table,
+  card,
+  command,
+  commandLine,
+  empty,
+  facts,
+  failure,
+  filterField,
+  loading,
+  state,
+  table,
 } from './parts.js';
 import { link, query } from './route.js';
 
@@ -18,14 +27,18 @@ const PAGE_SIZE = 12;
 /** Each of these asks a worker for its progress. The others show only their state. */
 const FOLLOWED_MAX = 6;
 
-/** Other types are shown as their words: "RestoreSource" as "Restore source". */
+/** Other types are shown as their words: "SetRetention" as "Set retention". */
 const TYPES = {
   AddVolume: 'Add',
-  ForEachVolume: 'Schedule',
-  HashBackup: 'Backup',
-  RestoreDrill: 'Rehearsal',
-  RestoreSource: 'Restore in place',
-  Retain: 'Retention',
+  ClearVolume: 'Clear',
+  DeletePoint: 'Delete a point of',
+  FullBackup: 'Full backup of',
+  HashBackup: 'Back up',
+  RestoreDrill: 'Rehearse a restore of',
+  RestoreSource: 'Roll back',
+  Retain: 'Apply the retention of',
+  Snapshot: 'Snapshot of',
+  VerifySource: 'Verify the source of',
   VerifyRestore: 'Verify',
 };
 
@@ -42,10 +55,12 @@ const took = run => duration(millis(run.ended ?? now()) - millis(run.started));
 
 function title({ type, workflowType, volume, workflowId }) {
   const kind = type ?? workflowType;
-  const subject = kind === 'ForEachVolume'
-    ? workflowId.replace(/^[^/]*\//, '').replace(/-\d{4}-\d\d-\d\dT.*/, '')
-    : volume;
-  return joined([TYPES[kind] ?? words(kind), subject]).join('');
+  if (kind !== 'ForEachVolume') return `${TYPES[kind] ?? words(kind)} ${volume ?? ''}`.trim();
+  // Only the id tells what such a run does: "for-each-volume/TYPE/VOLUMES", or a schedule's name.
+  const [, name, volumes] = workflowId.split('/');
+  return volumes && workflowId.startsWith('for-each-volume/')
+    ? title({ type: name, volume: names(volumes.split(',')) })
+    : `Schedule ${(name ?? workflowId).replace(/-\d{4}-\d\d-\d\dT.*/, '')}`;
 }
 
 export function runLink({ workflowId, runId }, text) {
@@ -65,13 +80,17 @@ export function runState(run) {
 export function progress({ step, progress: done, bytesPerSecond, secondsLeft, waiting, alarm }) {
   const hasTotal = done?.bytesTotal > 0;
   return [
-    hasTotal && el('progress', { max: done.bytesTotal, value: done.bytesDone, 'aria-label': 'Done' }),
-    el('p', joined([
-      step && capital(step),
-      hasTotal && `${bytes(done.bytesDone)} of ${bytes(done.bytesTotal)}`,
-      bytesPerSecond > 0 && `${bytes(bytesPerSecond)}/s`,
-      secondsLeft != null && `${duration(secondsLeft * SECOND)} left`,
-    ])),
+    hasTotal &&
+      el('progress', { max: done.bytesTotal, value: done.bytesDone, 'aria-label': 'Done' }),
+    el(
+      'p',
+      joined([
+        step && capital(step),
+        hasTotal && `${bytes(done.bytesDone)} of ${bytes(done.bytesTotal)}`,
+        bytesPerSecond > 0 && `${bytes(bytesPerSecond)}/s`,
+        secondsLeft != null && `${duration(secondsLeft * SECOND)} left`,
+      ]),
+    ),
     waiting.map(one => el('p', `Waits for ${one.text}`)),
     alarm && el('p', el('strong', alarm)),
   ];
@@ -83,24 +102,65 @@ export function Runs({ parameters: { volume } }) {
   const open = useAnswer(`/runs${query({ volume, open: true })}`, { every: EVERY });
   const matches = run => title(run).toLowerCase().includes(filter.trim().toLowerCase());
   const running = (open.data ?? []).filter(matches);
-  const ended = (all.data ?? []).filter(run => run.ended && matches(run));
+  const ended = (all.data ?? [])
+    .filter(run => run.ended && matches(run))
+    .sort((one, other) => millis(other.ended) - millis(one.ended));
   const pending = answer => (answer.error ? failure(answer.error) : !answer.data && loading());
   return [
-    el('div.title',
-      el('div', el('h1', volume ? `Runs of ${volume}` : 'Runs'),
-        el('p', all.data && open.data
-          ? `${running.length} running · of the last ${ended.length} that ended, `
-            + `${ended.filter(hasFailed).length || 'none'} failed`
-          : 'Backups, copies, checks and restores')),
-      filterField('Filter by volume or kind', filter, setFilter)),
-    all.data?.some(run => run.source === 'ledger') && el('p.card.banner', el('span.unknown',
-      'Temporal does not answer. These are only the operations that the servers know of.')),
-    card('open-runs', 'Running', null, pending(open) || (running.length === 0
-      ? empty(isStale() ? 'Unknown.' : 'Nothing is running.')
-      : el('table',
-        el('thead', el('tr', el('th', 'Run'), el('th', 'State'), el('th', 'Progress'), el('th.w.r', 'For'))),
-        el('tbody', running.map((run, index) => h(OpenRun,
-          { key: run.runId ?? run.operation, run, isFollowed: index < FOLLOWED_MAX })))))),
+    el(
+      'div.title',
+      el(
+        'div',
+        el('h1', volume ? `Runs of ${volume}` : 'Runs'),
+        el(
+          'p',
+          all.data && open.data
+            ? `${running.length} running · ${ended.length} ended recently, ` +
+                `${ended.filter(hasFailed).length || 'none'} of them failed`
+            : 'Backups, copies, checks and restores',
+        ),
+      ),
+      filterField('Filter by volume or kind', filter, setFilter),
+    ),
+    all.data?.some(run => run.source === 'ledger') &&
+      el(
+        'p.card.banner',
+        el(
+          'span.unknown',
+          'Temporal does not answer. These are only the operations that the servers know of.',
+        ),
+      ),
+    card(
+      'open-runs',
+      'Running',
+      null,
+      pending(open) ||
+        (running.length === 0
+          ? empty(isStale() ? 'Unknown.' : 'Nothing is running.')
+          : el(
+              'table',
+              el(
+                'thead',
+                el(
+                  'tr',
+                  el('th', 'Run'),
+                  el('th', 'State'),
+                  el('th', 'Progress'),
+                  el('th.w.r', 'For'),
+                ),
+              ),
+              el(
+                'tbody',
+                running.map((run, index) =>
+                  h(OpenRun, {
+                    key: run.runId ?? run.operation,
+                    run,
+                    isFollowed: index < FOLLOWED_MAX,
+                  }),
+                ),
+              ),
+            )),
+    ),
     h(Ended, { ended, pending: pending(all) }),
     !volume && h(Schedules),
   ];
@@ -109,11 +169,13 @@ export function Runs({ parameters: { volume } }) {
 function OpenRun({ run, isFollowed }) {
   const path = `/run${query({ id: run.workflowId, runId: run.runId })}`;
   const { data } = useAnswer(isFollowed && run.workflowId ? path : null, { every: EVERY });
-  return el('tr',
+  return el(
+    'tr',
     el('td', runLink(run, title(run))),
     el('td', runState(data ?? run)),
     el('td.progress', data && progress(data)),
-    el('td.w.r', took(run)));
+    el('td.w.r', took(run)),
+  );
 }
 
 function Ended({ ended, pending }) {
@@ -121,84 +183,178 @@ function Ended({ ended, pending }) {
   const [limit, setLimit] = useState(PAGE_SIZE);
   const runs = onlyFailed ? ended.filter(hasFailed) : ended;
   const choice = (label, value) =>
-    el('button', { 'aria-pressed': onlyFailed === value, onClick: () => setOnlyFailed(value) }, label);
-  return card('ended-runs', 'Ended', el('p.seg', choice('All', false), choice('Failed', true)),
-    pending || (runs.length === 0 ? empty('No such runs.') : table(
-      [['Run'], ['Result'], ['Id', 'x'], ['Took', 'w r'], ['Ended', 'r']],
-      runs.slice(0, limit).map(run => ({
-        key: run.runId ?? run.operation,
-        cells: [runLink(run, title(run)), runState(run), el('code', run.workflowId ?? run.operation),
-          took(run), minute(run.ended, now())],
-      })))),
-    runs.length > limit && el('footer',
-      el('button.quiet', { onClick: () => setLimit(limit + 4 * PAGE_SIZE) }, 'Show more')));
+    el(
+      'button',
+      { 'aria-pressed': onlyFailed === value, onClick: () => setOnlyFailed(value) },
+      label,
+    );
+  return card(
+    'ended-runs',
+    'Ended',
+    el('p.seg', choice('All', false), choice('Failed', true)),
+    pending ||
+      (runs.length === 0
+        ? empty('No such runs.')
+        : table(
+            [['Run'], ['Result'], ['Id', 'x long'], ['Took', 'w r'], ['Ended', 'r']],
+            runs
+              .slice(0, limit)
+              .map(run => ({
+                key: run.runId ?? run.operation,
+                cells: [
+                  runLink(run, title(run)),
+                  runState(run),
+                  el('code', run.workflowId ?? run.operation),
+                  took(run),
+                  minute(run.ended, now()),
+                ],
+              })),
+          )),
+    runs.length > limit &&
+      el(
+        'footer',
+        el('button.quiet', { onClick: () => setLimit(limit + 4 * PAGE_SIZE) }, 'Show more'),
+      ),
+  );
 }
 
 function Schedules() {
   const schedules = useAnswer('/schedules', { every: 6 * EVERY });
   const policies = useAnswer(coversAll() ? '/policies' : null, { every: 6 * EVERY }).data ?? [];
   return [
-    policies.length > 0 && card('policies', 'Policies', null, table(
-      [['Policy'], ['Volumes', 'long'], ['Backups', 'long'], ['Keeps', 'w long'], ['Copies to', 'w']],
-      policies.map(one => ({
-        key: one.policy,
-        cells: [el('b', one.policy), names(one.covers, 5) || `none match ${one.volumes}`, one.when,
-          one.keep ?? 'all points', joined(one.copies)],
-      })))),
-    card('schedules', 'Schedules', null,
-      schedules.error ? failure(schedules.error)
-        : !schedules.data ? loading()
+    policies.length > 0 &&
+      card(
+        'policies',
+        'Policies',
+        null,
+        table(
+          [
+            ['Policy'],
+            ['Volumes', 'long'],
+            ['Backups', 'long'],
+            ['Keeps', 'w long'],
+            ['Copies to', 'w'],
+          ],
+          policies.map(one => ({
+            key: one.policy,
+            cells: [
+              el('b', one.policy),
+              names(one.covers, 5) || `none match ${one.volumes}`,
+              one.when,
+              one.keep ?? 'all points',
+              joined(one.copies),
+            ],
+          })),
+        ),
+      ),
+    card(
+      'schedules',
+      'Schedules',
+      null,
+      schedules.error
+        ? failure(schedules.error)
+        : !schedules.data
+          ? loading()
           : schedules.data.length === 0
-            ? el('div.form.narrow',
-              el('p.note', 'There are no schedules. This backs up all volumes every hour:'),
-              command(commandLine('policy', 'add', 'hourly', '--volumes', '*', '--every', '1h')))
+            ? el(
+                'div.form.narrow',
+                el('p.note', 'There are no schedules. This backs up all volumes every hour:'),
+                command(commandLine('policy', 'add', 'hourly', '--volumes', '*', '--every', '1h')),
+              )
             : table(
-              [['Schedule'], ['Runs', 'w'], ['Volumes', 'w long'], ['When', 'w long'], ['Last run'], ['Next', 'r']],
-              schedules.data.map(scheduleRow))),
+                [
+                  ['Schedule'],
+                  ['Runs', 'w'],
+                  ['Volumes', 'w long'],
+                  ['When', 'w long'],
+                  ['Last run'],
+                  ['Next', 'r'],
+                ],
+                schedules.data.map(scheduleRow),
+              ),
+    ),
   ];
 }
 
 function scheduleRow(one) {
   const { outcome } = one;
   const isFine = outcome === 'completed';
-  const last = !outcome ? el('span.unknown', one.last ? 'Unknown' : 'None yet')
-    : outcome === 'running' ? state('busy', 'Running')
-      : el('span', { class: isFine ? 'ok' : outcome.startsWith('completed') ? 'warn' : 'bad' },
-        `${outcome.startsWith('completed') ? 'Done' : 'Failed'}, ${minute(one.last, now())}`);
+  const last = !outcome
+    ? el('span.unknown', one.last ? 'Unknown' : 'None yet')
+    : outcome === 'running'
+      ? state('busy', 'Running')
+      : el(
+          'span',
+          { class: isFine ? 'ok' : outcome.startsWith('completed') ? 'warn' : 'bad' },
+          `${outcome.startsWith('completed') ? 'Done' : 'Failed'}, ${minute(one.last, now())}`,
+        );
   const why = joined([
     !isFine && outcome !== 'running' && outcome,
     one.missed > 0 && `${count(one.missed, 'run')} missed`,
   ]).join('');
   return {
     key: one.schedule,
-    cells: [el('b', one.schedule), one.run, one.volumes, one.when,
+    cells: [
+      el('b', one.schedule),
+      one.run,
+      one.volumes,
+      one.when,
       [last, why && el('p.why', { title: why }, why)],
-      one.paused ? el('span.warn', 'Paused') : one.next ? minute(one.next, now()) : 'unknown'],
+      one.paused ? el('span.warn', 'Paused') : one.next ? minute(one.next, now()) : 'unknown',
+    ],
   };
 }
 
 export function Run({ name, parameters: { runId } }) {
   const { data: run, error } = useAnswer(`/run${query({ id: name, runId })}`, { every: EVERY });
-  if (!run) return [el('div.title', el('h1', name)), error ? el('div.card', failure(error)) : loading()];
-  const json = value => value && el('pre', JSON.stringify(value, null, 2).split('\n').map(line => [line, el('br')]));
+  if (!run)
+    return [el('div.title', el('h1', name)), error ? el('div.card', failure(error)) : loading()];
+  const json = value =>
+    value &&
+    el(
+      'pre',
+      JSON.stringify(value, null, 2)
+        .split('\n')
+        .map(line => [line, el('br')]),
+    );
   return [
-    el('div.title',
+    el(
+      'div.title',
       el('div', el('h1', title(run)), el('p#run-state', runState(run))),
       // Only a web address may become a link.
-      /^https?:\/\//.test(run.temporalUrl) && el('a#temporal.button',
-        { href: run.temporalUrl, target: '_blank', rel: 'noopener noreferrer' }, 'Open in Temporal')),
+      /^https?:\/\//.test(run.temporalUrl) &&
+        el(
+          'a#temporal.button',
+          { href: run.temporalUrl, target: '_blank', rel: 'noopener noreferrer' },
+          'Open in Temporal',
+        ),
+    ),
     run.error && el('div.card', failure(run.error)),
-    card('run', 'Details', el('p', el('code', run.workflowId)), facts([
-      ['Progress', !run.ended && progress(run)],
-      ['Volume', run.volume && run.workflowType !== 'ForEachVolume'
-        && el('a', { href: link('volumes', run.volume) }, run.volume)],
-      ['Plan', run.plan],
-      ['Started', full(run.started)],
-      ['Ended', run.ended && `${full(run.ended)}, after ${took(run)}`],
-      ['Result', json(run.result)],
-      ['Input', run.input && el('details', el('summary', 'Show'), json(run.input))],
-    ])),
-    !run.ended && card('cancel', 'To cancel it', null,
-      el('div.form.narrow', command(commandLine('run', 'cancel', run.workflowId)))),
+    card(
+      'run',
+      'Details',
+      el('p', el('code', run.workflowId)),
+      facts([
+        ['Progress', !run.ended && progress(run)],
+        [
+          'Volume',
+          run.volume &&
+            run.workflowType !== 'ForEachVolume' &&
+            el('a', { href: link('volumes', run.volume) }, run.volume),
+        ],
+        ['Plan', run.plan],
+        ['Started', full(run.started)],
+        ['Ended', run.ended && `${full(run.ended)}, after ${took(run)}`],
+        ['Result', json(run.result)],
+        ['Input', run.input && el('details', el('summary', 'Show'), json(run.input))],
+      ]),
+    ),
+    !run.ended &&
+      card(
+        'cancel',
+        'To cancel it',
+        null,
+        el('div.form.narrow', command(commandLine('run', 'cancel', run.workflowId))),
+      ),
   ];
 }

@@ -37,12 +37,19 @@ export function covering(length) {
 /** Up to four spans, from the whole history down to the finest, each enlarged about equally. */
 export function laneSpans(historyLength, finest) {
   const fine = SPANS[finest].length;
-  const top = SPANS[covering(Math.max(historyLength, 15 * fine))].length;
+  const top = SPANS[covering(Math.max(historyLength, 30 * fine))].length;
   const steps = top / fine > 100 ? 3 : 2;
   const wanted = Array.from({ length: steps + 1 }, (_, i) => top * (fine / top) ** (i / steps));
   const distance = (span, length) => Math.abs(Math.log(span.length / length));
-  return [...new Set(wanted.map(length => SPANS.reduce((best, span) =>
-    (distance(span, length) < distance(best, length) ? span : best))))];
+  return [
+    ...new Set(
+      wanted.map(length =>
+        SPANS.reduce((best, span) =>
+          distance(span, length) < distance(best, length) ? span : best,
+        ),
+      ),
+    ),
+  ];
 }
 
 /**
@@ -75,7 +82,7 @@ export function ticks({ from, to }, countMax) {
     at.setHours(0, 0, 0, 0);
     advance = () => at.setDate(at.getDate() + every / DAY);
   } else {
-    at.setTime(from - (from - at.getTimezoneOffset() * MINUTE) % every);
+    at.setTime(from - ((from - at.getTimezoneOffset() * MINUTE) % every));
   }
   const found = [];
   for (; at <= to; advance()) if (at >= from) found.push({ time: +at, text: label(at, every) });

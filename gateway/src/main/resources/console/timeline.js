@@ -23,31 +23,56 @@ export function Timeline({ volume, chosen }) {
   const [isList, setList] = useState(false);
   const [zoom, setZoom] = useState(0);
   const archive = chosen.archive;
-  const whole = useAnswer(volumePath(volume.name, '/timeline', { archive, steps: 1 }),
-    { every: 15 * SECOND });
+  const whole = useAnswer(volumePath(volume.name, '/timeline', { archive, steps: 1 }), {
+    every: 15 * SECOND,
+  });
   const data = whole.data;
   const finest = clamp(usualSpan(volume, data) + zoom, 0, SPANS.length - 4);
-  const zoomButton = (id, label, sign, change, disabled) => el('button',
-    { id, 'aria-label': label, disabled, onClick: () => setZoom(zoom + change) }, sign);
+  const zoomButton = (id, label, sign, change, disabled) =>
+    el(
+      'button',
+      { id, 'aria-label': label, disabled, onClick: () => setZoom(zoom + change) },
+      sign,
+    );
   const hasPoints = data?.points > 0;
   const props = { volume: volume.name, archive, chosen, whole: data, finest };
-  return card('points', data ? `Restore points at ${data.archive}` : 'Restore points',
-    el('div.actions',
+  return card(
+    'points',
+    data ? `Restore points at ${data.archive}` : 'Restore points',
+    el(
+      'div.actions',
       archiveChoice(volume, archive ?? data?.archive, chosen),
-      hasPoints && el('p.seg',
-        !isList && zoomButton('zoom-out', 'Zoom out', '−', 1, finest === SPANS.length - 4),
-        !isList && zoomButton('zoom-in', 'Zoom in', '+', -1, finest === 0),
-        el('button#newest', { 'aria-pressed': chosen.isNewest, onClick: () => chosen.choose({}) },
-          'Newest'))),
-    whole.error ? failure(whole.error)
-      : !data ? loading()
-        : !hasPoints ? empty('This archive has no restore point of the volume yet.')
+      hasPoints &&
+        el(
+          'p.seg',
+          !isList && zoomButton('zoom-out', 'Zoom out', '−', 1, finest === SPANS.length - 4),
+          !isList && zoomButton('zoom-in', 'Zoom in', '+', -1, finest === 0),
+          el(
+            'button#newest',
+            { 'aria-pressed': chosen.isNewest, onClick: () => chosen.choose({}) },
+            'Newest',
+          ),
+        ),
+    ),
+    whole.error
+      ? failure(whole.error)
+      : !data
+        ? loading()
+        : !hasPoints
+          ? empty('This archive has no restore point of the volume yet.')
           : h(isList ? PointList : Lanes, props),
-    hasPoints && el('footer.legend',
-      !isList && legend(),
-      el('span', `Times in ${zone(now())}`),
-      el('button#toggle-list.quiet', { onClick: () => setList(!isList) },
-        isList ? 'Show as timeline' : 'Show as list')));
+    hasPoints &&
+      el(
+        'footer.legend',
+        !isList && legend(),
+        el('span', `Times in ${zone(now())}`),
+        el(
+          'button#toggle-list.quiet',
+          { onClick: () => setList(!isList) },
+          isList ? 'Show as timeline' : 'Show as list',
+        ),
+      ),
+  );
 }
 
 function usualSpan(volume, whole) {
@@ -58,11 +83,18 @@ function usualSpan(volume, whole) {
 
 function archiveChoice(volume, archive, chosen) {
   const all = [...volume.hops.archives, ...volume.hops.replicas].map(one => one.server);
-  return all.length > 1 && el('select#archive', {
-    'aria-label': 'Archive',
-    value: archive,
-    onChange: event => chosen.chooseArchive(event.target.value),
-  }, all.map(name => el('option', { value: name }, name)));
+  return (
+    all.length > 1 &&
+    el(
+      'select#archive',
+      {
+        'aria-label': 'Archive',
+        value: archive,
+        onChange: event => chosen.chooseArchive(event.target.value),
+      },
+      all.map(name => el('option', { value: name }, name)),
+    )
+  );
 }
 
 function legend() {
@@ -109,63 +141,100 @@ function Lanes({ volume, archive, chosen, whole, finest }) {
     if (choice[event.key]) choose(choice[event.key]);
   }
 
-  return el('div#timeline.timeline', {
-    role: 'slider',
-    tabIndex: 0,
-    'aria-label': 'Restore point. Arrow keys move by one point, page keys by more.',
-    'aria-valuemin': millis(whole.oldest),
-    'aria-valuemax': end,
-    'aria-valuenow': millis(point?.time ?? end),
-    'aria-valuetext': point ? `Point ${point.gid} of ${full(point.time)}` : 'No point',
-    onKeyDown,
-  },
-  el('svg.defs', el('pattern#hatch',
-    { width: 5, height: 5, patternUnits: 'userSpaceOnUse', patternTransform: 'rotate(45)' },
-    el('path', { d: 'M1 0v5' }))),
-  lanes.map((lane, i) =>
-    h(Lane, { key: i, volume, archive, lane, inner: lanes[i + 1], point, choose })));
+  return el(
+    'div#timeline.timeline',
+    {
+      role: 'slider',
+      tabIndex: 0,
+      'aria-label': 'Restore point. Arrow keys move by one point, page keys by more.',
+      'aria-valuemin': millis(whole.oldest),
+      'aria-valuemax': end,
+      'aria-valuenow': millis(point?.time ?? end),
+      'aria-valuetext': point ? `Point ${point.gid} of ${full(point.time)}` : 'No point',
+      onKeyDown,
+    },
+    el(
+      'svg.defs',
+      el(
+        'pattern#hatch',
+        { width: 5, height: 5, patternUnits: 'userSpaceOnUse', patternTransform: 'rotate(45)' },
+        el('path', { d: 'M1 0v5' }),
+      ),
+    ),
+    lanes.map((lane, i) =>
+      h(Lane, { key: i, volume, archive, lane, inner: lanes[i + 1], point, choose }),
+    ),
+  );
 }
 
 /** Newest first. Begins at the chosen point. */
 function PointList({ volume, archive, chosen, whole }) {
   const [page, setPage] = useState(
-    chosen.isNewest || !chosen.point ? {} : { before: chosen.point.gid + 1 });
+    chosen.isNewest || !chosen.point ? {} : { before: chosen.point.gid + 1 },
+  );
   const { data, error } = useAnswer(
-    volumePath(volume, '/points', { archive, limit: LIST_SIZE, ...page }), { every: 15 * SECOND });
+    volumePath(volume, '/points', { archive, limit: LIST_SIZE, ...page }),
+    { every: 15 * SECOND },
+  );
   if (!data) return error ? failure(error) : loading();
   const [oldest, newest] = [data[0], data.at(-1)];
   const proven = new Set(whole.marks.filter(one => one.kind === 'proof').map(one => one.gid));
-  const rows = data.toReversed().map(point => ({
-    key: point.gid,
-    'aria-current': point.gid === chosen.point?.gid,
-    cells: [
-      el('button.quiet', { onClick: () => chosen.choose({ gid: point.gid }) }, full(point.time)),
-      point.gid,
-      joined([
-        point.label && el('b', point.label),
-        proven.has(point.gid) && 'proven',
-        point.lockedUntil && `locked until ${full(point.lockedUntil)}`,
-      ]),
-      bytes(point.storedBytes),
-    ],
-  }));
-  const turn = (label, disabled, to) => el('button', { disabled, onClick: () => setPage(to) }, label);
-  return el('div#point-list',
+  const rows = data
+    .toReversed()
+    .map(point => ({
+      key: point.gid,
+      'aria-current': point.gid === chosen.point?.gid,
+      cells: [
+        el('button.quiet', { onClick: () => chosen.choose({ gid: point.gid }) }, full(point.time)),
+        point.gid,
+        joined([
+          point.label && el('b', point.label),
+          proven.has(point.gid) && 'proven',
+          point.lockedUntil && `locked until ${full(point.lockedUntil)}`,
+        ]),
+        bytes(point.storedBytes),
+      ],
+    }));
+  const turn = (label, disabled, to) =>
+    el('button', { disabled, onClick: () => setPage(to) }, label);
+  return el(
+    'div#point-list',
     table([['Time'], ['Point', 'r'], ['Marks', 'long'], ['Stored', 'w r']], rows),
-    el('div.pager',
+    el(
+      'div.pager',
       el('p.note', `${count(whole.points, 'point')} since ${full(whole.oldest)}`),
-      el('p.seg',
-        turn('Newer', !newest || millis(newest.time) >= millis(whole.newest), { after: newest?.gid }),
-        turn('Older', !oldest || oldest.time === whole.oldest, { before: oldest?.gid }))),
+      el(
+        'p.seg',
+        turn('Newer', !newest || millis(newest.time) >= millis(whole.newest), {
+          after: newest?.gid,
+        }),
+        turn('Older', !oldest || oldest.time === whole.oldest, { before: oldest?.gid }),
+      ),
+    ),
     notable('gap', whole.gaps, gap => [
-      `${full(gap.from)}, for ${duration(millis(gap.to) - millis(gap.from))}. ${capital(gap.why)}`]),
-    notable('label', whole.marks.filter(mark => mark.kind === 'label'), mark => [
-      el('button.quiet', { onClick: () => chosen.choose({ gid: mark.gid }) }, mark.text),
-      ` ${full(mark.time)}`]));
+      `${full(gap.from)}, for ${duration(millis(gap.to) - millis(gap.from))}. ${capital(gap.why)}`,
+    ]),
+    notable(
+      'label',
+      whole.marks.filter(mark => mark.kind === 'label'),
+      mark => [
+        el('button.quiet', { onClick: () => chosen.choose({ gid: mark.gid }) }, mark.text),
+        ` ${full(mark.time)}`,
+      ],
+    ),
+  );
 }
 
 function notable(name, all, describe) {
-  return all.length > 0 && el('details.notable',
-    el('summary', count(all.length, name)),
-    el('ul', all.toReversed().map(one => el('li', describe(one)))));
+  return (
+    all.length > 0 &&
+    el(
+      'details.notable',
+      el('summary', count(all.length, name)),
+      el(
+        'ul',
+        all.toReversed().map(one => el('li', describe(one))),
+      ),
+    )
+  );
 }

@@ -6,7 +6,7 @@ import { useActions } from './actions.js';
 import { may, now, useAnswer, volumePath } from './api.js';
 import { el, joined } from './dom.js';
 import { takeRefusal } from './download.js';
-import { findingCard } from './findings.js';
+import { firstFindings } from './findings.js';
 import { SECOND, bytes, count, duration, millis, names } from './format.js';
 import { hops } from './hops.js';
 import { useChosenPoint } from './moment.js';
@@ -25,8 +25,12 @@ export function Volume({ name, parameters }) {
   return h(OneVolume, { key: volume, row, name: volume, parameters });
 }
 
-export const noSuchVolume = name => hero('unknown', `${name} is not known`,
-  'There is no such volume, your pass does not cover it, or the catalog does not answer.');
+export const noSuchVolume = name =>
+  hero(
+    'unknown',
+    `${name} is not known`,
+    'There is no such volume, your pass does not cover it, or the catalog does not answer.',
+  );
 
 function OneVolume({ row, name, parameters }) {
   const [refusal] = useState(takeRefusal);
@@ -37,48 +41,86 @@ function OneVolume({ row, name, parameters }) {
   const [tone, word] = stateOf(row);
   const reach = row.upTo && `up to ${duration(now() - millis(row.upTo))} ago`;
   return [
-    el('div.title',
-      el('div',
-        el('h1', row.name, ' ', state(tone, tone === 'ok' && reach ? `${word} ${reach}` : word, 'pill')),
-        el('p', summary(row, volume))),
-      el('div.actions',
+    el(
+      'div.title',
+      el(
+        'div',
+        el(
+          'h1',
+          row.name,
+          ' ',
+          state(tone, tone === 'ok' && reach ? `${word} ${reach}` : word, 'pill'),
+        ),
+        el(
+          'p',
+          summary(row, volume),
+          ' · ',
+          el('a', { href: link('runs', '', { volume: name }) }, 'runs'),
+        ),
+      ),
+      el(
+        'div.actions',
         diskChoice(row, name, 'volumes', {}),
-        actions.button('#verify', gid === undefined ? 'Verify' : 'Verify this point', 'verify', gid),
+        actions.button(
+          '#verify',
+          gid === undefined ? 'Verify' : 'Verify this point',
+          'verify',
+          gid,
+        ),
         actions.button('#rehearse', 'Rehearse a restore', 'rehearsal'),
         row.backup === 'continuous'
           ? actions.button('#snapshot', 'Take snapshot', 'snapshot')
-          : actions.button('#backup', 'Back up now', 'backup'))),
-    !may('run') && el('p#run-note.note',
-      "Your pass does not allow you to start runs now. 'backstay console' prints a link that does."),
+          : actions.button('#backup', 'Back up now', 'backup'),
+      ),
+    ),
+    !may('run') &&
+      el(
+        'p#run-note.note',
+        "Your pass does not allow you to start runs. 'backstay console' prints a link that does.",
+      ),
     refusal,
     actions.outcome && el('div#action.card', actions.outcome),
-    findingsOf(row).slice(0, FINDINGS_MAX).map(findingCard),
-    error ? el('div.card', failure(error)) : !volume ? loading() : [
-      el('div.split', h(Timeline, { volume, chosen }), h(Restore, { row, volume, chosen })),
-      hops(volume),
-    ],
-    el('p.note', el('a', { href: link('runs', '', { volume: name }) }, `Runs of ${name}`)),
+    firstFindings(findingsOf(row), FINDINGS_MAX),
+    error
+      ? el('div.card', failure(error))
+      : !volume
+        ? loading()
+        : [
+            el('div.split', h(Timeline, { volume, chosen }), h(Restore, { row, volume, chosen })),
+            hops(volume),
+          ],
   ];
 }
 
 /** Switches between the disks of a machine. Its definition is its last volume. */
 export function diskChoice(row, volume, page, parameters) {
   const disks = row.volumes.filter(name => name === volume || !name.endsWith('-definition'));
-  return disks.length > 1 && el('select#disk', {
-    'aria-label': 'Disk',
-    value: volume,
-    onChange: event => location.assign(link(page, event.target.value, parameters)),
-  }, disks.map(name => el('option', { value: name }, name)));
+  return (
+    disks.length > 1 &&
+    el(
+      'select#disk',
+      {
+        'aria-label': 'Disk',
+        value: volume,
+        onChange: event => location.assign(link(page, event.target.value, parameters)),
+      },
+      disks.map(name => el('option', { value: name }, name)),
+    )
+  );
 }
 
 function summary(row, volume) {
   const disks = row.volumes.filter(name => !name.endsWith('-definition')).length;
   const primary = volume?.hops.archives.find(one => one.server === volume.primary);
   return joined([
-    row.kind === 'MACHINE' ? `Virtual machine with ${count(disks, 'disk')}`
-      : row.backup === 'continuous' ? 'Logged volume' : 'Plain volume',
+    row.kind === 'MACHINE'
+      ? `Virtual machine with ${count(disks, 'disk')}`
+      : row.backup === 'continuous'
+        ? 'Logged volume'
+        : 'Plain volume',
     bytes(row.sizeBytes),
-    `${row.backup === 'manual' ? 'backed up by hand' : `backup ${row.backup}`}`,
+    { continuous: 'backed up continuously', manual: 'backed up by hand' }[row.backup] ??
+      `backed up ${row.backup}`,
     count(row.copies.length, 'copy', 'copies'),
     primary?.retention && retention(primary.retention.policy),
   ]);
@@ -87,7 +129,9 @@ function summary(row, volume) {
 /** From the options of 'retain set' to "keeps the last 2d, 14 daily and 12 monthly points". */
 function retention(options) {
   if (!options) return 'keeps all points';
-  const kept = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(([, kind, amount]) =>
-    ({ last: `the last ${amount}`, within: `${amount} of` })[kind] ?? `${amount} ${kind}`);
+  const kept = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(
+    ([, kind, amount]) =>
+      ({ last: `the last ${amount}`, within: `${amount} of` })[kind] ?? `${amount} ${kind}`,
+  );
   return `keeps ${names(kept, kept.length)} points`.replace(/ of(,| and)/, '$1');
 }

@@ -317,6 +317,22 @@ class GatewayTest {
   }
 
   @Test
+  void aRefusedDownloadLeadsABrowserBackToTheConsole() throws Exception {
+    String line = "POST /api/v1/volumes/vol0/download";
+    String form = "token=" + token("*", Right.SEE);
+    String type = "Content-Type: application/x-www-form-urlencoded";
+    String navigate = "Sec-Fetch-Mode: navigate";
+
+    Got own = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: same-origin");
+    Got foreign = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: cross-site");
+
+    assertThat(own.status()).isEqualTo(303);
+    assertThat(own.head()).contains("Location: /#/refused?message=the+pass+does+not+include");
+    assertThat(foreign.status()).isEqualTo(403);
+    assertThat(group.send("g0", line, form, type).status()).isEqualTo(403);
+  }
+
+  @Test
   void otherWebPagesGetNothing() throws Exception {
     String token = token("*", Right.SEE);
     String path = "/api/v1/session";
