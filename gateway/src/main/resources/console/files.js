@@ -160,7 +160,6 @@ function PointFiles({ row, volume, parameters }) {
 function Directory({ here, listing, data, file }) {
   const { field, shown, more } = useFiltered(data?.entries ?? [], 'Filter this folder');
   const partitions = listing.data?.partitions ?? [];
-  const folders = here.path.split('/').filter(Boolean);
   const isOpen = data?.partition != null;
   const end = minute(session.pass.until.files, now());
   return el(
@@ -168,25 +167,7 @@ function Directory({ here, listing, data, file }) {
     { 'aria-label': 'Folder', 'aria-busy': !listing.isCurrent },
     el(
       'header',
-      el(
-        'nav.path',
-        { 'aria-label': 'Path' },
-        partitions.length > 1 &&
-          el('a', { href: here.to({ path: '', partition: '' }) }, 'Partitions'),
-        partitions.length > 1 && el('span', '/'),
-        joined(
-          [rootName(partitions, here.place.partition), ...folders].map((name, depth) =>
-            depth === folders.length
-              ? name && el('b', name)
-              : el(
-                  'a',
-                  { href: here.to({ path: '/' + folders.slice(0, depth).join('/') }) },
-                  name ?? 'Top',
-                ),
-          ),
-          el('span', '/'),
-        ),
-      ),
+      pathLinks(here, partitions),
       isOpen &&
         el(
           'div.actions',
@@ -225,9 +206,28 @@ function Directory({ here, listing, data, file }) {
   );
 }
 
-function rootName(partitions, number) {
-  if (partitions.length < 2) return 'Top';
-  return number == null ? null : `Partition ${number}`;
+function pathLinks(here, partitions) {
+  const number = here.place.partition;
+  const folders = here.path.split('/').filter(Boolean);
+  const roots =
+    partitions.length < 2
+      ? [['Top', { path: '' }]]
+      : [
+          ['Partitions', { path: '', partition: '' }],
+          number != null && [`Partition ${number}`, { path: '' }],
+        ].filter(Boolean);
+  const all = [
+    ...roots,
+    ...folders.map((name, i) => [name, { path: '/' + folders.slice(0, i + 1).join('/') }]),
+  ];
+  const links = all.map(([name, to], i) =>
+    i === all.length - 1 ? el('b', name) : el('a', { href: here.to(to) }, name),
+  );
+  return el(
+    'nav.path',
+    { 'aria-label': 'Path' },
+    links.map((one, i) => [i > 0 && el('span', '/'), one]),
+  );
 }
 
 function partitionTable(here, partitions) {

@@ -86,7 +86,7 @@ function storage({
           `Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`,
           out && (out.unsentBytes > 0 ? `${bytes(out.unsentBytes)} not sent` : 'all sent'),
         ])
-      : device,
+      : device.replace(/^\/vm:.*\/(.*)/, '$1 of the virtual machine'),
     out?.trouble,
   );
 }
