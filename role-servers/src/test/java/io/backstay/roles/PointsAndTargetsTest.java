@@ -81,6 +81,21 @@ class PointsAndTargetsTest {
             e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
   }
 
+  /** Rule W11. */
+  @Test
+  void aRestoreRootIsOfferedOnlyIfATenthOfTheDiskStaysFree() throws Exception {
+    long diskBytes = group.archive.disk.devices().fileSystemBytes("/restore/a");
+    long room = group.archive.disk.devices().freeBytes("/restore/a") - diskBytes / 100 * 10;
+
+    assertThat(group.archive.service.answer(WORKER, new Command.FindRestoreRoot(room)))
+        .isEqualTo(new Reply.RestoreRoot("/restore"));
+    assertThatThrownBy(
+            () -> group.archive.service.answer(WORKER, new Command.FindRestoreRoot(room + 1)))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.TOO_SMALL));
+  }
+
   private DeviceFacts examined(String path, long sizeBytes) throws Exception {
     Command examine = new Command.ExamineTarget("vol0", 0, sizeBytes, path);
     return ((Reply.DeviceFound) group.archive.service.answer(WORKER, examine)).facts();

@@ -55,6 +55,9 @@ final class Gateways implements Connection, Servers, AutoCloseable {
   final Set<String> removedOperators = ConcurrentHashMap.newKeySet();
   volatile boolean isCatalogDown;
 
+  /** Supplies the volumes, and answers for servers other than the catalog and the gateways. */
+  volatile Optional<Servers> others = Optional.empty();
+
   /** Moves the wall clock of all parts. */
   volatile Duration later = Duration.ZERO;
 
@@ -120,6 +123,10 @@ final class Gateways implements Connection, Servers, AutoCloseable {
   Signer signer(String name, Role role) throws IOException {
     CertificateFiles files = ca.issueSigning(name, role, directory);
     return Signer.load(files.key(), files.certificate());
+  }
+
+  Authority authority() {
+    return ca.authority();
   }
 
   Gateway gateway(String name) {
@@ -189,6 +196,7 @@ final class Gateways implements Connection, Servers, AutoCloseable {
         try {
           if (server.equals("c0") && !isCatalogDown) return catalog.answer(peer, command);
           if (gateways.containsKey(server)) return gateways.get(server).answer(peer, command);
+          if (others.isPresent()) return others.get().call(server, command);
           throw new UnreachableException(server + " is down", null);
         } catch (RefusedException e) {
           return new Reply.Refused(e.refusal());
@@ -205,9 +213,9 @@ final class Gateways implements Connection, Servers, AutoCloseable {
             GROUP,
             time.now(),
             copy.servers(),
+            others.isPresent() ? others.get().catalog().volumes() : Map.of(),
             Map.of(),
-            Map.of(),
-            List.of(),
+            others.isPresent() ? others.get().catalog().reservations() : List.of(),
             List.of(),
             copy.revocations(),
             isCatalogDown);

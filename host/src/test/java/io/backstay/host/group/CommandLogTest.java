@@ -14,6 +14,27 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class CommandLogTest {
+  /** Rule W11. */
+  @Test
+  void theLogIncludesTheEntriesOfWorkersButFollowsNoLinks(@TempDir Path directory)
+      throws IOException {
+    Layout layout = new Layout(directory);
+    Files.createDirectories(layout.ownLogs("w1"));
+    Files.createDirectories(layout.ownLogs("w2"));
+    CommandLog own = new CommandLog(layout);
+    own.add(new GivenCommand(Instant.ofEpochSecond(2), "root", "host", "typed", 0));
+    CommandLog.ofServer(layout, "w0")
+        .add(new GivenCommand(Instant.ofEpochSecond(3), "bob", "host", "last", 0));
+    CommandLog.ofServer(layout, "w1")
+        .add(new GivenCommand(Instant.ofEpochSecond(1), "bob", "host", "first", 0));
+    Files.createSymbolicLink(CommandLog.ofServer(layout, "w2").file(), own.file());
+
+    assertThat(CommandLog.ofServer(layout, "w1").file()).hasParentRaw(layout.ownLogs("w1"));
+    assertThat(own.newest(10))
+        .extracting(GivenCommand::command)
+        .containsExactly("first", "typed", "last");
+  }
+
   /** Rule G10. */
   @Test
   void theLogIsRotatedAndKeepsOneOlderFile(@TempDir Path directory) throws IOException {
