@@ -33,6 +33,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -50,6 +51,8 @@ import java.util.function.Supplier;
 public final class Runs implements AutoCloseable {
   /** The only task queue of a group's workers. */
   public static final String TASK_QUEUE = "backstay";
+
+  private static final String MEMO_CALLER = "caller";
 
   /** Starting is retried, because an existing run may finish during the lookup. */
   private static final int START_TURNS_MAX = 3;
@@ -250,12 +253,18 @@ public final class Runs implements AutoCloseable {
     // Temporal answers a repeated request id with the existing run, even if that run has finished.
     String request = workflowId + " after " + previous.map(RunKey::runId).orElse("none");
     String requestId = UUID.nameUUIDFromBytes(request.getBytes(StandardCharsets.UTF_8)).toString();
-    Optional<RunKey> run =
-        begin(input, options(input, workflowId, starter).setRequestId(requestId)).map(Started::run);
+    // The memo tells whether the run is this caller's.
+    String caller = "%016x".formatted(time.random().nextLong());
+    WorkflowOptions.Builder options =
+        options(input, workflowId, starter)
+            .setRequestId(requestId)
+            .setMemo(Map.of(MEMO_CALLER, caller));
+    Optional<RunKey> run = begin(input, options).map(Started::run);
     if (run.isEmpty()) return run;
-    Optional<String> hash =
-        latest(workflowId, run.get().runId()).flatMap(RunInputs::of).map(RunInput::inputHash);
-    return run.filter(_ -> hash.equals(Optional.of(input.inputHash())));
+    return latest(workflowId, run.get().runId())
+        .map(found -> found.began().getMemo().getFieldsMap().get(MEMO_CALLER))
+        .filter(json -> json.getData().toStringUtf8().contains(caller))
+        .flatMap(_ -> run);
   }
 
   private static WorkflowOptions.Builder options(

@@ -215,6 +215,8 @@ class ConsoleRunsTest {
     assertThat(begin("backup", "log0").error())
         .isEqualTo("409 the volume is backed up continuously");
     servers.giveUpLog("log0", 7, Instant.now());
+    assertThat(begin("snapshot", "log0").error())
+        .isEqualTo("409 a snapshot would not be restorable");
     assertThat(begin("backup", "log0").json().path("summary").asText())
         .isEqualTo("hash backup of log0");
   }

@@ -134,10 +134,7 @@ public record RunStarter(
                 String.join(",", volumes), HashBackup.class.getSimpleName(), Map.of())
             : backup(record);
       }
-      case SNAPSHOT -> {
-        ArchiveChoice.requireLog(record, "take a snapshot of");
-        yield new Snapshot.Input(volume, null, true, null);
-      }
+      case SNAPSHOT -> snapshot(record);
       case VERIFY -> {
         FoundPoint point = point(request);
         yield new VerifyRestore.Input(volume, point.gid(), record.unlessPrimary(point.archive()));
@@ -153,17 +150,33 @@ public record RunStarter(
     String volume = record.volume();
     if (facts(record.primary(), volume).flatMap(Reply.VolumeFacts::newest).isEmpty())
       return new FullBackup.Input(volume, null, null);
-    if (record.log().isPresent()
-        && facts(record.storage(), volume)
-            .flatMap(Reply.VolumeFacts::log)
-            .filter(Reply.LogFacts::protectedNow)
-            .isPresent())
+    if (record.log().isPresent() && isLogSent(record))
       throw new RefusedException(
           Refusal.of(RefusalCode.LOG_UNBROKEN, "the volume is backed up continuously")
               .attempted("back up " + volume)
               .found("its log has no gap")
               .next("to keep this moment, take a snapshot instead"));
     return new HashBackup.Input(volume, null, null);
+  }
+
+  /** Refuses here rather than in the run, so that the attempt does not count toward the limit. */
+  private Snapshot.Input snapshot(ProtectionRecord record)
+      throws RefusedException, IOException, InterruptedException {
+    ArchiveChoice.requireLog(record, "take a snapshot of");
+    if (isLogSent(record)) return new Snapshot.Input(record.volume(), null, true, null);
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_PROTECTED, "a snapshot would not be restorable")
+            .attempted("take a snapshot of " + record.volume())
+            .found("the volume has no backup yet, or its log has a gap")
+            .next("start a backup first"));
+  }
+
+  private boolean isLogSent(ProtectionRecord record)
+      throws RefusedException, IOException, InterruptedException {
+    return facts(record.storage(), record.volume())
+        .flatMap(Reply.VolumeFacts::log)
+        .filter(Reply.LogFacts::protectedNow)
+        .isPresent();
   }
 
   private Optional<Reply.VolumeFacts> facts(String server, String volume)
