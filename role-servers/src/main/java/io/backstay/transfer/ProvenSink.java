@@ -59,9 +59,9 @@ public final class ProvenSink implements RangeSink {
     device.flush();
     for (Map.Entry<Long, Written> one : written.headMap(upTo).entrySet()) {
       long offset = one.getKey();
-      Written ownWritten = one.getValue();
-      if (ownWritten.dataBlocks == 0) requireZeroes(offset, ownWritten.end);
-      else requireSame(offset, ownWritten);
+      Written range = one.getValue();
+      if (range.dataBlocks == 0) requireZeroes(offset, range.end);
+      else requireSame(offset, range);
       written.remove(offset);
     }
     transfer.durable(upTo);

@@ -271,10 +271,10 @@ public final class KitCommands {
         try {
           byte[] content = Files.readAllBytes(one);
           KitKey key = RecoveryKit.key(content, passphrase);
-          Opened ownOpened = new Opened(one, key, RecoveryKit.decrypted(content, key));
+          Opened candidate = new Opened(one, key, RecoveryKit.decrypted(content, key));
           boolean isSameGroup =
-              opened.isEmpty() || ownOpened.kit().group().equals(opened.getFirst().kit().group());
-          if (isSameGroup) opened.add(ownOpened);
+              opened.isEmpty() || candidate.kit().group().equals(opened.getFirst().kit().group());
+          if (isSameGroup) opened.add(candidate);
         } catch (RefusedException e) {
           // If the user specified this kit, do not fall back: other kits may belong to another
           // group.

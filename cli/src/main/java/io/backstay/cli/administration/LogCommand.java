@@ -38,17 +38,15 @@ public final class LogCommand extends ShellCommand {
           "--last %d: expected a number from 1 to %d".formatted(last, CommandLog.SHOWN_MAX));
     GroupFile group = shell.localGroup().read();
     List<GivenCommand> all = new ArrayList<>(new CommandLog(shell.layout()).newest(last));
-    Map<String, String> missing = Map.of();
-    if (group.hosts().isPresent()) {
-      Partial<List<GivenCommand>> others =
-          shell.localGroup().client(group).servers().commandsElsewhere(group.node(), last);
-      all.addAll(others.value());
-      missing = others.missing();
-    }
+    Partial<List<GivenCommand>> others =
+        group.hosts().isPresent()
+            ? shell.localGroup().client(group).servers().commandsElsewhere(group.node(), last)
+            : new Partial<>(List.of(), Map.of());
+    all.addAll(others.value());
     all.sort(Comparator.comparing(GivenCommand::at));
     List<GivenCommand> newest = all.subList(Math.max(0, all.size() - last), all.size());
     shell.output().list(newest, () -> text(newest));
-    return MissingAnswers.end(shell.output(), missing, "show the commands of all hosts");
+    return MissingAnswers.end(shell.output(), others, "show the commands of all hosts");
   }
 
   static String text(List<GivenCommand> commands) {

@@ -3,6 +3,7 @@ package io.backstay.cli.administration;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.status.StatusClient;
+import io.backstay.model.Names;
 import io.backstay.model.ServerRecord;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -16,9 +17,6 @@ import picocli.CommandLine.Command;
             + " it. Exit code 3: a server did not answer.",
     footer = {"  backstay server list", "  backstay server list -o json"})
 public final class ServerList extends ShellCommand {
-  /** A server may have hundreds of volumes; only the JSON output lists them all. */
-  private static final int NAMES_MAX = 5;
-
   @Override
   public Integer call() throws Exception {
     return print(shell.client().status().servers(), ServerList::text, "list the servers");
@@ -34,14 +32,7 @@ public final class ServerList extends ShellCommand {
           server.labels().isEmpty() ? null : ServerRecord.words(server.labels()),
           server.address(),
           server.state(),
-          server.volumes().isEmpty() ? null : some(server.volumes()));
+          server.volumes().isEmpty() ? null : Names.some(server.volumes()));
     return table.toString();
-  }
-
-  private static String some(List<String> volumes) {
-    int more = volumes.size() - NAMES_MAX;
-    return more <= 0
-        ? String.join(", ", volumes)
-        : "%s and %d more".formatted(String.join(", ", volumes.subList(0, NAMES_MAX)), more);
   }
 }

@@ -29,7 +29,7 @@ public abstract class ShellCommand implements Callable<Integer> {
   protected final <T> int print(
       Partial<List<T>> list, Function<List<T>, String> text, String attempted) {
     shell.output().list(list.value(), () -> text.apply(list.value()));
-    return MissingAnswers.end(shell.output(), list.missing(), attempted);
+    return MissingAnswers.end(shell.output(), list, attempted);
   }
 
   /** Starts a run, follows it and prints its result. Returns the exit code. */

@@ -143,7 +143,7 @@ public final class DrillCommand extends ShellCommand {
                         restores.isEmpty() ? "" : table(restores))
                     .filter(part -> !part.isEmpty())
                     .collect(Collectors.joining("\n\n")));
-    return MissingAnswers.end(shell.output(), answers.missing(), "list the restore drills");
+    return MissingAnswers.end(shell.output(), answers, "list the restore drills");
   }
 
   private DemoDirectory place() throws Exception {

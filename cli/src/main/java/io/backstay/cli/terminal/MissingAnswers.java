@@ -1,6 +1,7 @@
 package io.backstay.cli.terminal;
 
 import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.Partial;
 import io.backstay.client.connection.ServerAnswers;
 import io.backstay.model.RefusalCode;
 import java.util.List;
@@ -17,13 +18,23 @@ public final class MissingAnswers {
    * @param missing why each server did not respond, by name
    */
   public static int end(Output output, Map<String, String> missing, String attempted) {
+    return end(output, new Partial<>(List.of(), missing), attempted);
+  }
+
+  /** Prints an error that names the missing servers, if any, and returns the exit code. */
+  public static int end(Output output, Partial<?> result, String attempted) {
+    Map<String, String> missing = result.missing();
     if (missing.isEmpty()) return 0;
     Failure failure =
         new Failure(
-            RefusalCode.UNREACHABLE.word(),
+            result.code().word(),
             Failure.EXIT_PARTIAL,
-            "the result is incomplete: %s did not answer"
-                .formatted(String.join(", ", missing.keySet())),
+            "the result is incomplete: %s %s"
+                .formatted(
+                    String.join(", ", missing.keySet()),
+                    result.code() == RefusalCode.UNREACHABLE
+                        ? "did not answer"
+                        : "refused or did not answer"),
             attempted,
             missing.entrySet().stream()
                 .map(one -> one.getKey() + ": " + one.getValue())

@@ -76,6 +76,19 @@ class ServerAnswersTest {
   }
 
   @Test
+  void aPartialListHasTheCodeOfTheRefusal() throws Exception {
+    servers.refuse(
+        (server, _) -> server.equals("a0"), Refusal.of(RefusalCode.NOT_AUTHORISED, "no"));
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    PrintStream to = new PrintStream(err, true, StandardCharsets.UTF_8);
+
+    MissingAnswers.end(
+        new Output(to, to, OutputFormat.TEXT), keep(true, "a0").partial(List.of()), "list");
+
+    assertThat(err.toString(StandardCharsets.UTF_8)).contains("[not-authorised, exit 3]");
+  }
+
+  @Test
   void theCommandIsRefusedIfNoServerExecutesIt() throws Exception {
     servers.stop("s0");
     servers.stop("p0");

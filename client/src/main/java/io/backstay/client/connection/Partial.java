@@ -1,10 +1,16 @@
 package io.backstay.client.connection;
 
+import io.backstay.model.RefusalCode;
 import java.util.Map;
 
 /**
  * A result that may be incomplete because some servers failed or were unreachable.
  *
  * @param missing the reason for each such server, by name; empty if the result is complete
+ * @param code why the first such server is missing: {@code unreachable}, or the code of its refusal
  */
-public record Partial<T>(T value, Map<String, String> missing) {}
+public record Partial<T>(T value, Map<String, String> missing, RefusalCode code) {
+  public Partial(T value, Map<String, String> unreachable) {
+    this(value, unreachable, RefusalCode.UNREACHABLE);
+  }
+}

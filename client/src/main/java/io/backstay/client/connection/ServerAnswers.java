@@ -90,6 +90,8 @@ public record ServerAnswers<T extends Reply>(Map<String, T> answers, List<NotDon
   public <V> Partial<V> partial(V value) {
     Map<String, String> missing = new LinkedHashMap<>();
     notDone.forEach(one -> missing.put(one.server(), one.found()));
-    return new Partial<>(value, missing);
+    return notDone.isEmpty()
+        ? new Partial<>(value, missing)
+        : new Partial<>(value, missing, notDone.getFirst().code());
   }
 }

@@ -205,8 +205,7 @@ public final class Survey {
       switch (server.role()) {
         case STORAGE, PROXY, ARCHIVE -> {
           Reply reply = asked.call(server.name(), new Command.ListVolumes());
-          if (reply instanceof Reply.Volumes ownVolumes)
-            note(() -> volumes.put(server.name(), ownVolumes));
+          if (reply instanceof Reply.Volumes listed) note(() -> volumes.put(server.name(), listed));
         }
         case WORKER -> {
           Reply reply = asked.call(server.name(), new Command.DescribeWorker());

@@ -197,12 +197,11 @@ public record GroupFile(
 
   /** The group file after a joined host takes over from the first host. Keeps names and ports. */
   public GroupFile on(GroupFile joined) throws RefusedException {
-    Hosts ownHosts = joined.hosts().orElseThrow();
+    Hosts theirs = joined.hosts().orElseThrow();
     Hosts mine = hosts.orElseThrow();
     Set<String> given = new TreeSet<>(mine.given());
     joined.servers().forEach(server -> given.remove(server.name()));
-    Hosts now =
-        Hosts.first(ownHosts.address(), ownHosts.listen(), mine.invitationPort()).giving(given);
+    Hosts now = Hosts.first(theirs.address(), theirs.listen(), mine.invitationPort()).giving(given);
     List<ServerRecord> all =
         Stream.concat(
                 servers.stream()

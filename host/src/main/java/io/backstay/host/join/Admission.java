@@ -179,14 +179,14 @@ public final class Admission {
   private static List<ServerRecord> records(Invitation invitation, JoinRequest request) {
     List<ServerRecord> records = new ArrayList<>();
     for (Map.Entry<String, Role> server : invitation.servers().entrySet()) {
-      JoinRequest.Server ownServer = request.servers().get(server.getKey());
+      JoinRequest.Server ports = request.servers().get(server.getKey());
       records.add(
           new ServerRecord(
                   server.getKey(),
                   server.getValue(),
                   invitation.host(),
-                  new HostPort(invitation.address(), ownServer.port()).toString(),
-                  GroupFile.LOOPBACK + ownServer.metricsPort())
+                  new HostPort(invitation.address(), ports.port()).toString(),
+                  GroupFile.LOOPBACK + ports.metricsPort())
               .withLabels(invitation.labels()));
     }
     return records;
