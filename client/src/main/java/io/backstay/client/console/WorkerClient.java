@@ -24,8 +24,10 @@ import java.util.concurrent.atomic.AtomicReference;
  * {@code unreachable} if no worker answers.
  */
 public record WorkerClient(Connection connection) {
-  /** A worker that takes longer to describe itself is skipped, unless it is the last one. */
+  /** A worker that takes longer to describe itself is skipped. */
   private static final Duration ALIVE_WITHIN = Duration.ofSeconds(2);
+
+  private static final Duration LAST_ALIVE_WITHIN = Duration.ofSeconds(5);
 
   /** Longer than a worker waits for Temporal and for the status of a run together. */
   private static final Duration ANSWER_WITHIN = Duration.ofSeconds(15);
@@ -59,9 +61,10 @@ public record WorkerClient(Connection connection) {
     Refusal refusal = Refusal.of(RefusalCode.UNREACHABLE, "the group has no worker");
     for (String worker : workers) {
       Reply reply =
-          worker.equals(workers.getLast())
-              ? new Reply.Done()
-              : call(worker, new Command.Describe(), ALIVE_WITHIN);
+          call(
+              worker,
+              new Command.Describe(),
+              worker.equals(workers.getLast()) ? LAST_ALIVE_WITHIN : ALIVE_WITHIN);
       if (!(reply instanceof Reply.Refused)) reply = call(worker, command, ANSWER_WITHIN);
       if (reply instanceof Reply.Document document) return document.json().toArray();
       if (!(reply instanceof Reply.Refused refused))
