@@ -193,8 +193,10 @@ class ServingCommandsTest {
   }
 
   /** Rules W7 and W8. One test, because the backup takes most of the time. */
+  @Extra
   @Test
   void theMetricsAndTheApiMatchTheirDescriptions() throws Exception {
+    group.up("--gateways", "1");
     add("seen", "--size", "16M");
     group.succeed("backup", "full", "seen");
     try (RawClient client = connect("seen")) {

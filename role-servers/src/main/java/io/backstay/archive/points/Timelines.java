@@ -125,7 +125,7 @@ public record Timelines(String archive, PointImages images, Instant now) {
         Cut cut = range.cut(i);
         if (i > 0 && previous.gid() + 1 == cut.gid())
           span.mark(continuous, previous.time(), cut.time());
-        if (span.contains(cut.time()) && restorables.has(cut.gid()))
+        if (span.contains(cut.time()) && !volume.deletedPoints().containsKey(cut.gid()))
           points.set(span.index(cut.time()));
         previous = cut;
       }
