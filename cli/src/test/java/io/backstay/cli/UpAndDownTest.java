@@ -62,7 +62,7 @@ class UpAndDownTest {
   @Order(1)
   void aLauncherKilledDuringUpDoesNotBlockTheNextUp() throws Exception {
     List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());
-    command.addAll(List.of("up", "--dir", group.directory().toString()));
+    command.addAll(List.of("up", "--gateways", "0", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
     Process up =
         new ProcessBuilder(command)
@@ -222,7 +222,9 @@ class UpAndDownTest {
   void aGroupThatWasStartedForAnotherProcessStopsWithIt() throws Exception {
     Process other = new ProcessBuilder("sleep", "600").start();
     LiveGroup group = new LiveGroup(directory.resolve("its"));
-    group.backstay("up", "--while", Long.toString(other.pid())).fitting("status");
+    group
+        .backstay("up", "--gateways", "0", "--while", Long.toString(other.pid()))
+        .fitting("status");
     other.destroyForcibly();
     LiveGroup.await(
         "all are gone",

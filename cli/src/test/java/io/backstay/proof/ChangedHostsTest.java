@@ -29,7 +29,7 @@ class ChangedHostsTest {
             .succeed(
                 "h1",
                 List.of(
-                    "backstay up --address h1 >&2",
+                    "backstay up --gateways 0 --address h1 >&2",
                     "echo 'a long passphrase' >pass",
                     "backstay kit write first.kit --passphrase-file pass >&2",
                     "backstay operator add alice --to ~/alice >&2",

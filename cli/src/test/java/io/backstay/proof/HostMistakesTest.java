@@ -63,7 +63,7 @@ class HostMistakesTest {
   private void theFirstHostGetsItsNameWithItsAddress() throws Exception {
     on(
         "h1",
-        "backstay up",
+        "backstay up --gateways 0",
         "head -c 16M /dev/urandom >/vol.img",
         "backstay volume add vol --kind plain --device /vol.img",
         "backstay down",

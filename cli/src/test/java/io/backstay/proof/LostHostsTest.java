@@ -83,7 +83,7 @@ class LostHostsTest {
         "h1",
         List.of(
             "apt-get install --yes /backstay.deb",
-            "backstay up --address h1 --label datacenter=north",
+            "backstay up --gateways 0 --address h1 --label datacenter=north",
             "backstay volume add vol0 --size 16M",
             "backstay backup full vol0"));
   }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PackageTest {
   @TempDir private Path scratch;
 
-  /** Rules N11 and N12. */
+  /** Rules N11, N12 and W1. */
   @Test
   void aFreshHostHasARestorablePointAndRestartsItsGroup() throws Exception {
     try (RealHosts hosts = RealHosts.fresh(scratch, "h1")) {
@@ -28,16 +28,17 @@ class PackageTest {
                   "head -c 16M /dev/urandom >/disk.img",
                   "backstay volume add vol0 --kind plain --device /disk.img",
                   "backstay backup full vol0",
-                  "for server in c0 s0 p0 a0 w0 temporal; do",
-                  "  echo $server: $(ps -o user= -p $(pgrep -of configs/$server.json))",
+                  "for server in c0 s0 p0 a0 w0 g0 temporal; do",
+                  "  echo $server: $(ps -o user:20= -p $(pgrep -of configs/$server.json))",
                   "done",
                   "cd /var/lib/backstay/group",
                   "as() { runuser -u backstay -- \"$@\" 2>/dev/null; }",
                   "as cat certs/p0.key >/dev/null",
-                  "if as cat ca/ca.key || as cat operator/operator.key || as cat group.json; then exit 1; fi"));
+                  "if as cat ca/ca.key || as cat operator/operator.key || as cat group.json; then exit 1; fi",
+                  "if runuser -u backstay-gateway -- test -x /var/lib/backstay/group; then exit 1; fi"));
       assertThat(first)
           .contains("c0: backstay", "p0: backstay", "w0: backstay", "temporal: backstay")
-          .contains("s0: root", "a0: root");
+          .contains("s0: root", "a0: root", "g0: backstay-gateway");
 
       hosts.succeed("kill", "h1");
       hosts.succeed("up", "h1");
@@ -66,7 +67,7 @@ class PackageTest {
                   "ls /var/lib/backstay/group/servers"));
       assertThat(afterwards)
           .contains("an upgrade restarts no storage", "a0 is a unit of its own")
-          .contains("would restart c0, s0, p0, a0, w0", "c0, s0, p0, a0, w0 run backstay")
+          .contains("would restart c0, s0, p0, a0, w0, g0", "c0, s0, p0, a0, w0, g0 run backstay")
           .endsWith("s0\nw0\n");
 
       String purged =

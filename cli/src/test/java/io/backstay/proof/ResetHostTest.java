@@ -31,7 +31,7 @@ class ResetHostTest {
           hosts.succeed(
               "h1",
               List.of(
-                  "backstay up --address h1 >&2",
+                  "backstay up --gateways 0 --address h1 >&2",
                   "echo 'a long passphrase' >pass",
                   "backstay kit write first.kit --passphrase-file pass >&2",
                   "backstay host invite h2 --storages 1 --archives 1 --workers 0"));

@@ -20,7 +20,7 @@ class SeveralHostsTest {
   @Test
   void anInvitedHostStoresCopiesAndTakesOverFromTheFirst() throws Exception {
     try (RealHosts hosts = RealHosts.up(scratch, "h1", "h2")) {
-      hosts.succeed("h1", List.of("backstay up --address h1"));
+      hosts.succeed("h1", List.of("backstay up --gateways 0 --address h1"));
       assertThat(hosts.run("h1", "backstay host invite h2").err())
           .as("rule N5")
           .contains("there is no recovery kit");

@@ -44,6 +44,7 @@ final class CrashLoops {
           Kind.PROXY_AWAY,
           Kind.ARCHIVE_AWAY,
           Kind.WORKER_AWAY,
+          Kind.GATEWAY_AWAY,
           Kind.TEMPORAL_AWAY);
 
   private final UnaryOperator<String> logs;
@@ -55,7 +56,7 @@ final class CrashLoops {
 
   /**
    * @param logs returns the log path for a local process
-   * @param here crashes on this host
+   * @param here crashes on this host, and those that other hosts have reported
    * @param elsewhere servers on other hosts
    * @param facts answers of the servers, by name
    */

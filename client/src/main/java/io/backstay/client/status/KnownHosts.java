@@ -1,6 +1,8 @@
 package io.backstay.client.status;
 
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.Crashes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -38,6 +40,13 @@ record KnownHosts(Known local, List<Known> reported) {
   /** Whether anything is known about the process of this server or of Temporal. */
   boolean knows(String name) {
     return local.runs(name) || reporter(name).isPresent();
+  }
+
+  List<Crashes> crashes() {
+    List<Crashes> all = new ArrayList<>(local.facts().crashes());
+    for (Known other : reported)
+      other.facts().crashes().stream().filter(one -> other.runs(one.server())).forEach(all::add);
+    return all;
   }
 
   HostFacts factsOf(String name) {

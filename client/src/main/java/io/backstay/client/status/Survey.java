@@ -126,7 +126,7 @@ public final class Survey {
     CurrentOperations operations = new CurrentOperations(heard);
     askAll(operations.questions(asked)).await(ANSWER_MAX);
     CrashLoops crashes =
-        new CrashLoops(name -> hosts.process(name).log(), here.crashes(), elsewhere, facts, now);
+        new CrashLoops(name -> hosts.process(name).log(), hosts.crashes(), elsewhere, facts, now);
     StatusReport servers = servers(now, operations.all(), crashes);
     BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
     List<Problem> moved = known.map(MovedSources::in).orElse(List.of());

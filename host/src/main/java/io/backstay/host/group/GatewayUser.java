@@ -113,7 +113,9 @@ record GatewayUser(Layout layout) {
             copies
                 .config(gateway)
                 .resolveSibling("%s-console-%s.pem".formatted(gateway, field.replace("File", "")));
-        tls.put(field, write(copy, Files.readAllBytes(Path.of(tls.path(field).asText()))));
+        Path original = Path.of(tls.path(field).asText());
+        // If the file is gone, the gateway reports that itself.
+        if (Files.isReadable(original)) tls.put(field, write(copy, Files.readAllBytes(original)));
       }
     write(
         copies.config(gateway),

@@ -24,6 +24,7 @@ import java.util.Optional;
  * logs/NAME.log         rotated by the server itself; NAME.out: what the process printed
  * logs/NAME/NAME.log    the same, for a server that runs as {@link ServerUser}
  * logs/NAME.commands.log the runs that a worker started for the console; next to its log
+ * logs/NAME, servers/NAME  links, for a gateway that runs as {@link GatewayUser}
  * logs/crashes/         recent crashes, see {@link CrashLog}
  * invitations/HOST.json hosts that may join the group, for an hour each
  * recovery-kit.key      see {@link io.backstay.host.kit.KitKey}

@@ -88,12 +88,14 @@ public final class Setup implements Closeable {
   /** Refuses console options that cannot work. Changes nothing. */
   public void requireConsole(GroupOptions options) throws IOException, RefusedException {
     if (options.console().isEmpty()) return;
-    List<WebAddress> current =
-        layout.exists() ? List.copyOf(GroupFile.read(layout).consoles().values()) : List.of();
-    Map<Role, Integer> wished = layout.exists() ? options.servers() : options.serversOfNewGroup();
-    options
-        .console()
-        .requireUsable(wished.getOrDefault(Role.GATEWAY, current.size()), current, time.now());
+    if (!layout.exists()) {
+      int gateways = options.serversOfNewGroup().getOrDefault(Role.GATEWAY, 0);
+      options.console().requireUsable(gateways, List.of(), time.now());
+      return;
+    }
+    GroupFile group = GroupFile.read(layout);
+    int gateways = options.servers().getOrDefault(Role.GATEWAY, group.servers(Role.GATEWAY).size());
+    options.console().requireUsable(gateways, List.copyOf(group.consoles().values()), time.now());
   }
 
   /** Whether {@link #make} would add servers to an existing group. */

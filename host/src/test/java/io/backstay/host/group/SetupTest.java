@@ -13,6 +13,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.WebAddress;
 import io.backstay.pki.FixedTime;
 import io.backstay.seam.Time;
 import io.backstay.server.ServerConfig;
@@ -21,6 +22,7 @@ import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Peer;
 import io.backstay.workflow.Attributes;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -67,6 +69,60 @@ class SetupTest {
         .containsExactly("c0", "s0", "p0", "a0", "w0");
     assertThat(group.node()).isEqualTo("n0");
     assertThat(group.temporal().embedded()).isTrue();
+  }
+
+  private static GroupOptions console(String listen, String url) {
+    return GroupOptions.DEFAULT.with(
+        new ConsoleOptions(
+            true,
+            Optional.ofNullable(listen),
+            Optional.ofNullable(url),
+            Optional.empty(),
+            Optional.empty()));
+  }
+
+  /** Rule W1. */
+  @Test
+  void aNewGroupGetsAGatewayOnLoopbackThatDoesNotComeBackOnceRemoved() throws Exception {
+    GroupFile group = make(console(null, null));
+    WebAddress web = ServerConfig.read(layout().config("g0")).web().orElseThrow();
+    assertThat(web.origin()).startsWith("http://127.0.0.1:");
+    assertThat(make(console(null, null)).consoles()).isEqualTo(Map.of("g0", web));
+
+    group.removing("g0").with(group.servers().subList(0, 5)).write(layout());
+
+    assertThat(make(console(null, null)).servers(Role.GATEWAY)).isEmpty();
+    assertThat(make(GroupOptions.DEFAULT.with(Role.GATEWAY, 1)).consoles()).containsOnlyKeys("g1");
+  }
+
+  @Test
+  void theConsoleKeepsEachSettingUntilItIsChanged() throws Exception {
+    make(console("10.0.0.1:8080", "https://backup.example.org").with(Role.GATEWAY, 2));
+
+    make(console("127.0.0.1:9090", null));
+
+    assertThat(ServerConfig.read(layout().config("g1")).web())
+        .contains(
+            new WebAddress(
+                "127.0.0.1:9091", Optional.of("https://backup.example.org"), Optional.empty()));
+    assertThat(make(console(null, "none")).consoles())
+        .containsEntry("g0", new WebAddress("127.0.0.1:9090"));
+  }
+
+  @Test
+  void consoleOptionsThatCannotWorkAreRefusedBeforeAnythingIsCreated() throws Exception {
+    try (Setup setup = new Setup(layout(), Time.system());
+        ServerSocket other = new ServerSocket(0)) {
+      assertThatThrownBy(() -> setup.requireConsole(console("0.0.0.0:8080", null)))
+          .hasMessageContaining("plain HTTP");
+      for (GroupOptions options :
+          List.of(
+              console("127.0.0.1:" + other.getLocalPort(), null),
+              console(null, "https://backup.example.org").with(Role.GATEWAY, 0)))
+        assertThatThrownBy(() -> setup.requireConsole(options))
+            .isInstanceOf(RefusedException.class);
+    }
+    assertThat(everything()).isEmpty();
   }
 
   @Test

@@ -1,0 +1,150 @@
+package io.backstay.client.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.pki.FixedTime;
+import io.backstay.twin.Brief;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Crashes;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.wire.Stability;
+import io.backstay.wire.UnreachableException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+/** What a gateway concludes from the supervisors' reports (rule W4). */
+class KnownHostsTest {
+  private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
+  private static final ServerRecord CATALOG =
+      new ServerRecord("c0", Role.CATALOG, "h1", "h1:1", "");
+  private static final List<ServerRecord> SERVERS =
+      List.of(
+          CATALOG,
+          new ServerRecord("a0", Role.ARCHIVE, "h1", "h1:2", ""),
+          new ServerRecord("a1", Role.ARCHIVE, "h2", "h2:1", ""),
+          new ServerRecord("p1", Role.PROXY, "h2", "h2:2", ""));
+
+  /** No archive responds. */
+  private static final class WithoutArchives implements Servers {
+    @Override
+    public Reply call(String server, Command command) throws IOException {
+      if (server.startsWith("a")) throw new UnreachableException("connection refused", null);
+      ServerRecord asked = catalog().server(server).orElseThrow();
+      return switch (command) {
+        case Command.Describe _ ->
+            new Reply.ServerFacts(
+                server,
+                asked.role(),
+                asked.node(),
+                "g",
+                1,
+                NOW,
+                "test",
+                NOW.plus(Duration.ofDays(365)),
+                Optional.empty(),
+                Optional.empty(),
+                List.of(),
+                Stability.UNKNOWN);
+        case Command.ListSchedules _ -> new Reply.Schedules(List.of());
+        case Command.ListVolumes _ -> new Reply.Volumes(List.of());
+        default -> new Reply.Done();
+      };
+    }
+
+    @Override
+    public CatalogView catalog() {
+      CatalogMark mark = new CatalogMark(History.first(new Random(1)), 1);
+      return Brief.catalogView(mark, "g", NOW, SERVERS, Map.of(), Map.of(), List.of());
+    }
+  }
+
+  private record OfGateway(List<HostReport> reports) implements HostProbe {
+    @Override
+    public Host host() {
+      return new Host("g", "", false, CATALOG, List.of(), new Host.Temporal("", "", "", false));
+    }
+
+    @Override
+    public HostFacts facts(Instant now) {
+      return hostFacts(List.of(), List.of());
+    }
+
+    @Override
+    public void seen(Collection<String> servers, Instant now) {}
+  }
+
+  private static HostFacts hostFacts(List<String> lost, List<Crashes> crashes) {
+    Map<String, HostFacts.Missing> missing = new HashMap<>();
+    for (String name : lost)
+      missing.put(
+          name,
+          new HostFacts.Missing(
+              Refusal.of(RefusalCode.CORRUPT, "the directory is empty"), false, false));
+    return new HostFacts(
+        Map.of(),
+        0,
+        missing,
+        lost,
+        crashes,
+        List.of(),
+        Map.of(),
+        List.of(),
+        List.of(),
+        "/g/restores");
+  }
+
+  private static HostReport report(String host, HostFacts facts) {
+    return new HostReport(host, "/g", true, facts, Map.of());
+  }
+
+  private static Problem about(String server, HostReport... reports) throws Exception {
+    StatusReport status =
+        new Survey(
+                new OfGateway(List.of(reports)),
+                new WithoutArchives(),
+                () -> {},
+                new FixedTime(NOW))
+            .take();
+    return status.problems().stream()
+        .filter(one -> one.about().equals(server))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @Test
+  void aServerIsLostOnlyIfItsHostSaysSo() throws Exception {
+    Problem lost = about("a1", report("h2", hostFacts(List.of("a1"), List.of())));
+
+    assertThat(lost.kind()).isEqualTo(Problem.Kind.ARCHIVE_LOST);
+    assertThat(lost.remedy().host()).contains("h2");
+    assertThat(lost.remedy().typedThere().command()).isEqualTo("backstay up --replace a1");
+    assertThat(about("a1").kind()).isEqualTo(Problem.Kind.ARCHIVE_AWAY);
+  }
+
+  @Test
+  void aReportSaysNothingAboutTheServersOfAnotherHost() throws Exception {
+    Crashes crashes = new Crashes("a0", 9, NOW, NOW, Crashes.Cause.SIGNAL, "killed");
+    HostFacts forged = hostFacts(List.of("a0", "a1"), List.of(crashes));
+
+    assertThat(about("a0", report("h2", forged))).isEqualTo(about("a0"));
+    assertThat(about("a0", report("h9", forged))).isEqualTo(about("a0"));
+    assertThat(about("a0", report("h1", forged)).kind()).isEqualTo(Problem.Kind.SERVER_CRASHING);
+  }
+}
