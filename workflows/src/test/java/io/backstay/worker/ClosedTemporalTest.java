@@ -159,6 +159,21 @@ class ClosedTemporalTest {
     assertThat(status(ui + runs, "Origin", "http://evil.example")).isEqualTo(404);
   }
 
+  /** Rule W10. */
+  @Test
+  void thePageForLinksIsOpenToAllButContainsNoSecret() throws Exception {
+    URI ui = URI.create(temporal.uiUrl());
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      HttpResponse<String> page =
+          client.send(
+              HttpRequest.newBuilder(ui.resolve("/open")).build(),
+              HttpResponse.BodyHandlers.ofString());
+
+      assertThat(page.body()).contains("backstay status");
+      assertThat(page.body() + page.headers().map()).doesNotContain(ui.getPath().substring(1));
+    }
+  }
+
   /** The data of Temporal's development server, which earlier groups used. */
   @Test
   void aStateFileOfTheDevelopmentServerOpens(@TempDir Path own) throws Exception {

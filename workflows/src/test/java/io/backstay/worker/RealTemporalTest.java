@@ -16,6 +16,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.Recover;
+import io.backstay.workflow.VerifyRestore;
 import io.temporal.api.common.v1.WorkflowExecution;
 import io.temporal.api.history.v1.HistoryEvent;
 import io.temporal.api.workflowservice.v1.GetWorkflowExecutionHistoryRequest;
@@ -96,6 +97,19 @@ class RealTemporalTest {
         .contains("by-hand");
     assertThat(temporal("shared", "workflow", "query", "-w", "by-hand", "--name", "status").text())
         .contains("\"step\":\"done\"");
+  }
+
+  /** Rule W11. */
+  @Test
+  void onlyOneRunStartsAfterAGivenRunEvenIfItHasAlreadyFinished() throws Exception {
+    String id = "console/vol0/verify";
+    var input = new VerifyRestore.Input("vol0", null);
+    Optional<RunKey> first = shared.runs.startAfter(Optional.empty(), id, input, "ann");
+    shared.await(first.orElseThrow());
+
+    assertThat(shared.runs.startAfter(Optional.empty(), id, input, "bob")).isEmpty();
+    assertThat(shared.runs.last(id).map(RunRow::run)).isEqualTo(first);
+    shared.await(shared.runs.startAfter(first, id, input, "bob").orElseThrow());
   }
 
   /** Rule N10. */
