@@ -73,7 +73,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
 
   // ---- the model
 
-  private int mergedDiffs() {
+  private long mergedDiffs() {
     return days > 0 ? days : MERGED_DIFFS;
   }
 
@@ -83,7 +83,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
 
   /** The last gid of the first log. */
   public long hashBackupGid() {
-    return (long) mergedDiffs() * MERGED_CUTS + points / 20;
+    return mergedDiffs() * MERGED_CUTS + points / 20;
   }
 
   /** The gid at which the second full backup started. */
