@@ -99,8 +99,10 @@ public final class CopiesElsewhere {
   private List<CatalogCopy> copies(Layout keys, CatalogCopy known)
       throws IOException, InterruptedException {
     GroupFile group = GroupFile.read(keys);
+    // A gateway is the most likely server to be compromised, and could forge its copy (rule W15).
     List<String> others =
         known.records().servers().stream()
+            .filter(server -> server.role() != Role.GATEWAY)
             .map(ServerRecord::name)
             .filter(name -> !group.has(name))
             .toList();
