@@ -473,8 +473,8 @@ public sealed interface Message {
     public OpenFiles {
       Names.require("volume", volume);
       Objects.requireNonNull(wanted, "wanted");
-      if (!GuestPaths.isNormal(path) || limit < 0)
-        throw new IllegalArgumentException("invalid path or limit");
+      path = GuestPaths.normal("/" + path);
+      if (limit < 0) throw new IllegalArgumentException("the limit is negative: " + limit);
     }
   }
 

@@ -339,7 +339,7 @@ public final class ResultTexts {
             seconds(r.seconds()));
   }
 
-  private static String text(Restore.Result r) {
+  public static String text(Restore.Result r) {
     PointSource.Newer newer = r.newer();
     return "%s at gid %d (%s%s) was restored to %s: %s, %s written, %s"
             .formatted(

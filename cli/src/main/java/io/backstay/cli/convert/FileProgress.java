@@ -12,10 +12,10 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Shows the progress of a command that works on files without a group: on a terminal as a bar,
+ * Shows the progress of a command that works on files without a run: on a terminal as a bar,
  * otherwise as one line of JSON every ten seconds. Both go to stderr.
  */
-final class FileProgress implements ProgressListener, AutoCloseable {
+public final class FileProgress implements ProgressListener, AutoCloseable {
   private static final Duration BAR_EVERY = Duration.ofMillis(500);
 
   private final Shell shell;
@@ -25,7 +25,7 @@ final class FileProgress implements ProgressListener, AutoCloseable {
   private final TerminalLine terminal;
   private long lastNanos;
 
-  FileProgress(Shell shell) {
+  public FileProgress(Shell shell) {
     this.shell = shell;
     this.err = shell.err();
     this.terminal = new TerminalLine(err);

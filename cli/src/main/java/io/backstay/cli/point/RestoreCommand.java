@@ -5,14 +5,17 @@ import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.client.file.ImageFile;
 import io.backstay.client.point.InPlaceEffect;
 import io.backstay.client.point.RestoreEffect;
 import io.backstay.model.RefusedException;
 import io.backstay.workflow.Place;
+import io.backstay.workflow.Rate;
 import io.backstay.workflow.Restore;
 import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
+import java.nio.file.Path;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -101,19 +104,45 @@ public final class RestoreCommand extends VolumeCommand {
     if (where.inPlace) return inPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
     input(which, where.to); // Validates the options.
+    if (shell.group().isOfOperator() && where.to.startsWith("/")) return toThisMachine(which);
     String to = shell.group().place(where.to);
     if (dryRun || (overwrite && !yes)) {
-      RestoreEffect effect =
-          shell.client().points().previewRestore(volume, which, archive, Place.parse("target", to));
-      if (dryRun) {
-        print(effect, RestoreText::of);
-        return 0;
-      }
-      DryRunObstacles.requireNone(effect.obstacles());
-      shell.output().say(RestoreText.of(effect));
-      new Confirmation(shell).ask(volume, "the data in " + to);
+      preview(
+          shell.client().points().previewRestore(volume, which, archive, Place.parse("target", to)),
+          to);
+      if (dryRun) return 0;
     }
     return run(input(which, to), RunPrinter.Stay.of(detach));
+  }
+
+  /** Prints the effect of a dry run, or else asks for confirmation. */
+  private void preview(RestoreEffect effect, String to) throws RefusedException, IOException {
+    if (dryRun) {
+      print(effect, RestoreText::of);
+      return;
+    }
+    DryRunObstacles.requireNone(effect.obstacles());
+    shell.output().say(RestoreText.of(effect));
+    new Confirmation(shell).ask(volume, "the data in " + to);
+  }
+
+  private int toThisMachine(WhichPoint which)
+      throws RefusedException, IOException, InterruptedException {
+    if (detach)
+      throw new IllegalArgumentException(
+          "--detach requires a target on a host of the group: HOST:/path");
+    LocalRestore restore =
+        new LocalRestore(
+            shell,
+            shell.client().points().find(volume, which, archive),
+            shell.group().node(),
+            Path.of(where.to));
+    if (dryRun || (overwrite && !yes)) preview(restore.effect(), where.to);
+    if (!dryRun)
+      restore.run(
+          overwrite ? ImageFile.Existing.REPLACE : ImageFile.Existing.REFUSE,
+          Rate.bytesPerSecond(rateLimit));
+    return 0;
   }
 
   private Restore.Input input(WhichPoint which, String to) {

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.LongConsumer;
 
 /**
  * The content of restore points. The archive reads the file systems, so this works on any host
@@ -183,6 +184,20 @@ public final class FileClient {
       throws RefusedException, IOException, InterruptedException {
     try (Incoming incoming = open(point, Wanted.IMAGE, Optional.empty(), "", 0)) {
       stream(incoming, new SingleFile(to, "%s-%d.img".formatted(point.volume(), point.gid())));
+    }
+  }
+
+  /**
+   * Writes the whole point to a file of this host.
+   *
+   * @param bytesPerSecondMax 0 for no limit
+   * @param progress receives the position that has been reached
+   * @return the number of bytes received, which excludes ranges of zeroes
+   */
+  public long restore(FoundPoint point, ImageFile to, long bytesPerSecondMax, LongConsumer progress)
+      throws RefusedException, IOException, InterruptedException {
+    try (Incoming incoming = open(point, Wanted.IMAGE, Optional.empty(), "", bytesPerSecondMax)) {
+      return to.receive(incoming, point.chosen().point().sizeBytes(), progress);
     }
   }
 
