@@ -80,7 +80,6 @@
     <jetty.version>12.1.16</jetty.version>
     <preact.version>10.28.0</preact.version>
     <zxing.version>3.5.4</zxing.version>
-    <compress.version>1.28.0</compress.version>
     <selenium.version>4.55.0</selenium.version>
     <axe.version>4.11.1</axe.version>
     <junit.version>6.1.3</junit.version>
@@ -312,11 +311,6 @@
         <groupId>com.google.zxing</groupId>
         <artifactId>core</artifactId>
         <version>${zxing.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.commons</groupId>
-        <artifactId>commons-compress</artifactId>
-        <version>${compress.version}</version>
       </dependency>
       <dependency>
         <groupId>org.seleniumhq.selenium</groupId>

@@ -41,6 +41,7 @@ public final class Extraction implements FileSink, Closeable {
   private final NavigableMap<Path, Attributes> directories = new TreeMap<>();
 
   private Optional<Writing> writing = Optional.empty();
+  private Optional<String> renamed = Optional.empty();
   private long files;
   private long bytes;
 
@@ -120,8 +121,13 @@ public final class Extraction implements FileSink, Closeable {
   /** Two names can be equal here: 7-Zip replaces line breaks, and the target may ignore case. */
   private Path unused(FileEntry entry) throws IOException {
     Path path = place(entry.path());
-    for (int i = 2; !entry.path().isEmpty() && Files.exists(path, LinkOption.NOFOLLOW_LINKS); i++)
+    for (int i = 2; !entry.path().isEmpty() && Files.exists(path, LinkOption.NOFOLLOW_LINKS); i++) {
       path = place(entry.path() + "~" + i);
+      renamed =
+          Optional.of(
+              "several entries have the name '%s'; the later ones got a suffix such as ~2"
+                  .formatted(entry.path()));
+    }
     return path;
   }
 
@@ -145,7 +151,7 @@ public final class Extraction implements FileSink, Closeable {
     }
   }
 
-  /** Nobody else may write to a copy, whatever the guest allowed. */
+  /** A copy is never writable for everybody, whatever the guest allowed. */
   private static void apply(Attributes attributes, Path path) throws IOException {
     if (attributes.modified().isPresent())
       Files.setLastModifiedTime(path, FileTime.from(attributes.modified().get()));
@@ -161,6 +167,7 @@ public final class Extraction implements FileSink, Closeable {
     finishFile();
     delete(top);
     directories.clear();
+    renamed = Optional.empty();
     files = 0;
     bytes = 0;
   }
@@ -171,7 +178,8 @@ public final class Extraction implements FileSink, Closeable {
   public record Copied(Path to, long files, long bytes, Optional<String> problem) {}
 
   /** Gives the copy its name, which shows whether there was a problem. */
-  public Copied finish(Optional<String> problem) throws IOException {
+  public Copied finish(Optional<String> reported) throws IOException {
+    Optional<String> problem = reported.or(() -> renamed);
     finishFile();
     if (!Files.exists(top, LinkOption.NOFOLLOW_LINKS))
       throw new IOException("nothing could be read" + problem.map(": %s"::formatted).orElse(""));

@@ -166,11 +166,24 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
 
   private static void send(Item item, String path, InputStream in, byte[] buffer, FileSink sink)
       throws RefusedException, IOException, InterruptedException {
-    sink.begin(item.entry().at(path), item.permissions());
-    if (item.entry().kind() != Kind.FILE) {
-      in.skipNBytes(item.contentBytes());
+    FileEntry entry = item.entry().at(path);
+    if (entry.kind() == Kind.LINK) {
+      // Unlike the listing, the content has the exact target.
+      if (entry.sizeBytes() > GuestPaths.CHARACTERS_MAX)
+        throw new IOException("the link ./%s is too long".formatted(path));
+      String target = GuestPaths.decode(in.readNBytes((int) entry.sizeBytes()));
+      boolean isText = item.mode().startsWith("l") && !target.isEmpty() && target.indexOf(0) < 0;
+      sink.begin(
+          new FileEntry(
+              path,
+              Kind.LINK,
+              entry.sizeBytes(),
+              entry.modified(),
+              isText ? Optional.of(target) : entry.link()),
+          item.permissions());
       return;
     }
+    sink.begin(entry, item.permissions());
     for (long left = item.contentBytes(); left > 0; ) {
       int read = in.readNBytes(buffer, 0, (int) Math.min(left, buffer.length));
       if (read == 0) throw new EOFException();

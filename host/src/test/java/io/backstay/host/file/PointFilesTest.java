@@ -9,6 +9,7 @@ import io.backstay.archive.files.FileSystems.Found;
 import io.backstay.client.file.Extraction;
 import io.backstay.device.Tools;
 import io.backstay.files.FileEntry;
+import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -223,6 +224,46 @@ class PointFilesTest {
           .as("a name with a line break")
           .isPresent();
     }
+  }
+
+  /** 7-Zip prints the contents without separators, so each file contains its own name. */
+  @Test
+  void hostileNamesAreCopiedWithTheRightContents() throws Exception {
+    String script =
+        """
+        mkdir -p "$1/d" && cd "$1/d" && mkfifo pipe && ln -s /etc link &&
+        for n in -x @x '*' 'a?' '<b>' ' a = b ' 'a\\\\b' 'cr\\rx' 'latin\\0351' '\\0356\\0276\\0200' 'x\\n\\nPath = y'; do
+          n=$(printf %b "$n") && printf %s "$n" >"./$n"
+        done
+        """;
+    Path tree = directory.resolve("hostile");
+    Path disk = image("hostile.img", 8);
+    tools.run("sh", "-c", script, "sh", tree.toString());
+    tools.run("mkfs.ext4", "-q", "-d", tree.toString(), disk.toString());
+    Path to = directory.resolve("from-hostile");
+    try (Served one = new Served(disk)) {
+      assertThat(get(one.files, "d", to).problem()).isEmpty();
+      for (String name : List.of("-x", "@x", "*", " a = b ", "a\\b", "latin\uefe9"))
+        assertThat(get(one.files, "d/" + name, to.resolve("single")).bytes())
+            .as(name)
+            .isEqualTo(GuestPaths.encode(name).length);
+    }
+    Files.move(to.resolve("d/x__Path = y"), to.resolve("d/x\n\nPath = y"));
+    tools.run("diff", "-r", "--no-dereference", "-x", "pipe", tree + "/d", to + "/d");
+  }
+
+  @Test
+  void aDamagedFileIsLeftOutAndDoesNotShiftTheOthers() throws Exception {
+    Assumptions.assumeTrue(tools.has("debugfs"), "debugfs");
+    Path disk = image("one-damaged", 32);
+    copy(directory.resolve("ext"), disk, 0);
+    tools.run("debugfs", "-w", "-R", "sif /etc/fstab block[0] 0", disk.toString());
+    Path to = directory.resolve("rest");
+    try (Served one = new Served(disk)) {
+      assertThat(get(one.files, "", to).problem()).get().asString().contains("etc/fstab");
+    }
+    assertThat(to.resolve("root.incomplete/etc/fstab")).doesNotExist();
+    assertThat(to.resolve("root.incomplete/usr/lib/certs/ca.crt")).hasContent("certificate");
   }
 
   @Test
