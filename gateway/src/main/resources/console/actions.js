@@ -50,7 +50,7 @@ export function useActions(volume) {
             'p',
             run ? runState(run) : el('span.busy', 'Started'),
             ' ',
-            runLink(started, capital(started.summary)),
+            runLink(started, started.target ? 'Show the run' : capital(started.summary)),
           ),
           started.target && el('p.note', 'The new file: ', el('code.target', started.target)),
           run && !run.ended && el('div.note', progress(run)),

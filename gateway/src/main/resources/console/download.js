@@ -7,10 +7,13 @@ import { el } from './dom.js';
 import { failure } from './parts.js';
 
 const ORIGIN_KEY = 'backstay.download';
-const REFUSAL_KEY = 'backstay.refusal';
+
+/** The last refusal, with the page that shows it. */
+let refused = null;
 
 /** If the gateway refuses, it sends the browser to the page Refused. */
 export function download(volume, fields) {
+  refused = null;
   sessionStorage.setItem(ORIGIN_KEY, location.hash);
   const form = Object.assign(document.createElement('form'), {
     method: 'POST',
@@ -28,24 +31,26 @@ export function download(volume, fields) {
 
 /**
  * Returns to the page that began the download, which then shows the error. Anybody can make a
- * link to this page, so its text counts only if this tab has asked for a download.
+ * link to this page, so its text counts only after a redirect within the console's own origin.
  */
 export function Refused({ parameters }) {
   useEffect(() => {
-    const origin = sessionStorage.getItem(ORIGIN_KEY);
+    const page = sessionStorage.getItem(ORIGIN_KEY);
     sessionStorage.removeItem(ORIGIN_KEY);
-    if (origin) sessionStorage.setItem(REFUSAL_KEY, parameters.message ?? '');
-    location.replace(origin ?? '#/');
+    const [arrival] = performance.getEntriesByType('navigation');
+    if (page && arrival?.redirectCount > 0) refused = { page, found: parameters.message };
+    location.replace(page ?? '#/');
   }, []);
   return null;
 }
 
-/** Why the last download was refused, once. */
-export function takeRefusal() {
-  const found = sessionStorage.getItem(REFUSAL_KEY);
-  sessionStorage.removeItem(REFUSAL_KEY);
+/** Why the last download of this page was refused, if it was. */
+export function refusal() {
   return (
-    found !== null &&
-    el('div#download-refused.card', failure({ message: 'the download was refused', found }))
+    refused?.page === location.hash &&
+    el(
+      'div#download-refused.card',
+      failure({ message: 'the download was refused', found: refused.found }),
+    )
   );
 }

@@ -4,7 +4,7 @@ import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
 import { may, now, session, useAnswer, volumePath } from './api.js';
 import { el, joined } from './dom.js';
-import { download, takeRefusal } from './download.js';
+import { download, refusal } from './download.js';
 import { bytes, clock, count, date, full, minute, zone } from './format.js';
 import { live } from './live.js';
 import { momentField, useChosenPoint } from './moment.js';
@@ -90,7 +90,6 @@ export function Files({ name, parameters }) {
 }
 
 function PointFiles({ row, volume, parameters }) {
-  const [refusal] = useState(takeRefusal);
   const chosen = useChosenPoint(volume, parameters, 0);
   const { point, found } = chosen;
   const { path = '/', partition, file } = parameters;
@@ -132,7 +131,7 @@ function PointFiles({ row, volume, parameters }) {
         momentField(chosen),
       ),
     ),
-    refusal,
+    refusal(),
     chosen.error ? el('div.card', failure(chosen.error)) : !point && loading(),
     missingRight('files'),
     point &&

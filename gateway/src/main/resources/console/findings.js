@@ -6,7 +6,7 @@ import { may, now, send, volumePath } from './api.js';
 import { el } from './dom.js';
 import { capital, count, duration, millis, minute, names } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, command, facts, failure, hero } from './parts.js';
+import { TONES, command, facts, failure, hero, sentence } from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 20;
@@ -118,7 +118,7 @@ function findingCard({ level, finding, host }, alike) {
     el(
       'div',
       facts([
-        ['Found', ...finding.evidence.map(capitalUnlessName)],
+        ['Found', ...finding.evidence.map(sentence)],
         [
           'Affects',
           rows.length === 1
@@ -129,14 +129,14 @@ function findingCard({ level, finding, host }, alike) {
               ),
         ],
         ['Likewise', names([...new Set(alike.map(one => one.finding.volume))], 6)],
-        ['Loses', finding.loses && el('strong', capitalUnlessName(finding.loses))],
-        ['Not possible', ...finding.ruledOut.map(one => capitalUnlessName(one.why))],
+        ['Loses', finding.loses && el('strong', sentence(finding.loses))],
+        ['Not possible', ...finding.ruledOut.map(one => sentence(one.why))],
         ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
       ]),
       el(
         'div.next',
         el('h3', 'What to do'),
-        finding.first && el('p', capitalUnlessName(finding.first)),
+        finding.first && el('p', sentence(finding.first)),
         finding.next && [
           el('p', finding.first ? 'Then type' : 'Type', host && [' on ', el('b', host)], ':'),
           command(finding.next),
@@ -180,13 +180,6 @@ function BackUpNow({ volume }) {
     may('run') && el('p', el('button', { onClick: start }, `Back up ${volume} now`)),
     error && failure(error),
   ];
-}
-
-/** Sentences may begin with the name of a volume or server, whose case must not change. */
-export function capitalUnlessName(text) {
-  const first = text.match(/^[\w-]*/)[0];
-  const isName = /[\d_-]/.test(first) || live.overview.rows.some(row => row.name === first);
-  return isName ? text : capital(text);
 }
 
 function otherwise(remedies) {

@@ -2,10 +2,10 @@
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';
-import { capitalUnlessName, firstFindings } from './findings.js';
+import { firstFindings } from './findings.js';
 import { capital, count, minute, names } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, ago, card, diskUse, hero, state, table } from './parts.js';
+import { TONES, ago, card, diskUse, hero, sentence, state, table } from './parts.js';
 
 /** As in StatusReport: with fewer days left, the renewal must have failed. */
 const CERTIFICATE_DAYS_MIN = 90;
@@ -116,7 +116,7 @@ function serverRow(server) {
     cells: [
       el('b', server.name),
       capital(roleOf(server)),
-      [serverState(server), why && el('p.why', { title: why }, capitalUnlessName(why))],
+      [serverState(server), why && el('p.why', { title: why }, sentence(why))],
       server.node,
       el('code', server.address),
       server.software?.replace(/^backstay /, '') ?? '–',

@@ -29,7 +29,7 @@ export const markShape = kind => el('path', { class: `mark-${kind}`, d: SHAPES[k
  * @param inner the lane below, whose window is drawn; missing for the last lane
  * @param choose is called with { at } or { gid }
  */
-export function Lane({ volume, archive, lane, inner, point, choose }) {
+export function Lane({ volume, archive, lane, inner, point, moment, choose }) {
   const svg = useRef();
   const width = useWidth(svg);
   const [pointer, setPointer] = useState(null);
@@ -101,6 +101,7 @@ export function Lane({ volume, archive, lane, inner, point, choose }) {
         ),
         !pointer && tags(marks, gaps, x, width, isCursorHere ? x(point.time) : null),
         inner && frame(x(inner.from), x(inner.to)),
+        !inner && inside(moment) && el('path.pointer', { d: `M${x(moment)} 16v34` }),
         isCursorHere && [
           el('rect.cursor', { x: x(point.time) - 1.5, y: 12, width: 3, height: 40, rx: 1.5 }),
           !pointer && flag(clock(point.time), x(point.time), width),
@@ -214,14 +215,22 @@ function tags(marks, gaps, x, width, cursor) {
   const word = (text, left) =>
     take(left, left + text.length * CHARACTER_PIXELS + 4) &&
     el('text.tag', { x: left + 2, y: 13 }, text);
-  const shown = Object.keys(SHAPES)
+  const kinds = Object.keys(SHAPES);
+  const shown = kinds
     .flatMap(kind => marks.filter(mark => mark.kind === kind))
-    .filter(mark => take(x(mark.time) - 7, x(mark.time) + 7));
+    .flatMap(mark => {
+      // One point can have all three marks.
+      const others = marks.filter(
+        one => one.gid === mark.gid && kinds.indexOf(one.kind) < kinds.indexOf(mark.kind),
+      );
+      const at = x(mark.time) - 14 * others.length;
+      return take(at - 6.5, at + 6.5) ? [{ ...mark, at }] : [];
+    });
   const words = { label: mark => shortened(mark.text), proof: () => 'Proven', lock: () => '' };
   return [
     shown.map(mark => [
-      el('g', { transform: `translate(${x(mark.time)})` }, markShape(mark.kind)),
-      words[mark.kind](mark) && word(words[mark.kind](mark), x(mark.time) + 7),
+      el('g', { transform: `translate(${mark.at})` }, markShape(mark.kind)),
+      words[mark.kind](mark) && word(words[mark.kind](mark), mark.at + 7),
     ]),
     gaps.map(gap => word(`Gap, ${duration(millis(gap.to) - millis(gap.from))}`, x(gap.from))),
   ];

@@ -4,7 +4,7 @@ import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
 import { now, useAnswer, volumePath } from './api.js';
 import { el } from './dom.js';
-import { SECOND, millis, typed, zone } from './format.js';
+import { SECOND, full, millis, typed, zone } from './format.js';
 import { change } from './route.js';
 
 /** Finds the last point before a moment even where 'restore --at' would refuse it. */
@@ -32,15 +32,22 @@ export function useChosenPoint(volume, parameters, every = 5 * SECOND) {
     volumePath(volume, '/point', { at, gid, archive, maxGap: at && ANY_GAP }),
     { every: isNewest ? every : 0, delay: at ? 60 : 0 },
   );
+  const isTooEarly = at !== undefined && error?.code === 'point-not-reachable';
+  const [oldest] =
+    useAnswer(isTooEarly ? volumePath(volume, '/points', { archive, after: -1, limit: 1 }) : null)
+      .data ?? [];
+  const next = oldest ?? data?.next;
   const moment = millis(at ?? data?.point.time);
   return {
     point: data?.point,
     previous: data?.previous && { gid: data.previous.gid },
-    next: data?.next && { gid: data.next.gid },
+    next: next && { gid: next.gid },
     found: data,
     moment: Number.isNaN(moment) ? undefined : moment,
     archive,
-    error,
+    error: oldest
+      ? { message: 'there is no point this early', found: `the oldest is of ${full(oldest.time)}` }
+      : error,
     isCurrent,
     isNewest,
     choose: setPending,

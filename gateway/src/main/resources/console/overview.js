@@ -22,7 +22,17 @@ import {
   zone,
 } from './format.js';
 import { age, isStale, live } from './live.js';
-import { TONES, card, command, commandLine, diskUse, empty, hero, state } from './parts.js';
+import {
+  TONES,
+  card,
+  command,
+  commandLine,
+  diskUse,
+  empty,
+  hero,
+  localised,
+  state,
+} from './parts.js';
 import { link } from './route.js';
 import { Rows, hasNothing } from './rows.js';
 
@@ -249,6 +259,6 @@ function operation({ kind, volume, server, bytesDone, bytesTotal, waiting }) {
       bytesTotal > 0 && el('span', `${bytes(bytesDone)} of ${bytes(bytesTotal)}`),
     ),
     el('progress', { max: bytesTotal || 1, value: bytesDone ?? 0, 'aria-label': name }),
-    waiting && el('p.trouble', state('warn', `Waits for ${waiting.text}`)),
+    waiting && el('p.trouble', state('warn', `Waits for ${localised(waiting.text)}`)),
   );
 }

@@ -4,8 +4,8 @@ import { h } from '/vendor/preact.js';
 import { useRef, useState } from '/vendor/hooks.js';
 import { may, now, session } from './api.js';
 import { HIDDEN, el, plain } from './dom.js';
-import { SECOND, bytes, capital, duration, full, millis, minute } from './format.js';
-import { isStale } from './live.js';
+import { SECOND, bytes, capital, duration, full, millis, minute, moment } from './format.js';
+import { isStale, live } from './live.js';
 
 /** The class that gives a level of the API its shape and colour. */
 export const TONES = { OK: 'ok', WARNING: 'warn', CRITICAL: 'bad', UNKNOWN: 'unknown' };
@@ -77,6 +77,17 @@ export const empty = (...text) => el('p.empty', ...text);
 
 export const loading = (text = 'Loading…') => el('p.empty.loading', { role: 'status' }, text);
 
+/** A message of a server, with its times in the same zone as the rest of the page. */
+export const localised = text =>
+  text.replace(/(?<=^|[ (])\d{4}-\d\d-\d\dT[\d:.]+\dZ/g, time => moment(time, now()));
+
+/** Like localised, with a capital first letter unless it begins with a name, whose case matters. */
+export function sentence(text) {
+  const first = text.match(/^[\w/-]*/)[0];
+  const isName = /[\d_/-]/.test(first) || live.overview?.rows.some(row => row.name === first);
+  return localised(isName ? text : capital(text));
+}
+
 /** How long ago, with the exact time as a tooltip. */
 export function ago(time, suffix = ' ago') {
   return el('time', { dateTime: time, title: full(time) }, duration(now() - millis(time)) + suffix);
@@ -126,9 +137,10 @@ export function failure(error) {
   return el(
     'div.failure',
     { role: 'alert' },
-    el('p', el('span.bad', capital(error.message))),
-    error.found && el('p', capital(error.found)),
-    error.next && el('p', 'Next: ', error.next),
+    el('p', el('span.bad', sentence(error.message))),
+    error.found && el('p', sentence(error.found)),
+    error.next &&
+      el('p', 'Next: ', error.next.includes('backstay ') ? error.next : localised(error.next)),
   );
 }
 
@@ -183,8 +195,10 @@ function Command({ line }) {
     }
     setTimeout(() => setLabel('Copy'), 2 * SECOND);
   }
-  // A line break after the dashes of an option would be hard to read.
-  const words = line.split(/((?<= )--[a-z-]+)/).map((part, i) => (i % 2 ? el('span', part) : part));
+  // A line break within an option, or before its short value, would be hard to read.
+  const words = line
+    .split(/((?<= )--[a-z-]+(?: [\w.]{1,12}(?= |$))?)/)
+    .map((part, i) => (i % 2 ? el('span', part) : part));
   return el(
     'div.cmd',
     el('code', { ref: code }, words),

@@ -3,10 +3,10 @@
 import { useState } from '/vendor/hooks.js';
 import { useAnswer } from './api.js';
 import { el, joined } from './dom.js';
-import { capitalUnlessName, stateWord } from './findings.js';
+import { stateWord } from './findings.js';
 import { MINUTE, bytes, count } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, ago, card, command, empty, filterField, state, table } from './parts.js';
+import { TONES, ago, card, command, empty, filterField, sentence, state, table } from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 50;
@@ -117,7 +117,7 @@ function nothing(all) {
 
 function tableRow(row, history) {
   const [tone, word] = stateOf(row);
-  const why = tone !== 'ok' && !isStale() && row.why && capitalUnlessName(row.why);
+  const why = tone !== 'ok' && !isStale() && row.why && sentence(row.why);
   return {
     key: row.id,
     'data-name': row.name,

@@ -15,6 +15,7 @@ import {
   failure,
   filterField,
   loading,
+  localised,
   state,
   table,
 } from './parts.js';
@@ -91,7 +92,7 @@ export function progress({ step, progress: done, bytesPerSecond, secondsLeft, wa
         secondsLeft != null && `${duration(secondsLeft * SECOND)} left`,
       ]),
     ),
-    waiting.map(one => el('p', `Waits for ${one.text}`)),
+    waiting.map(one => el('p', `Waits for ${localised(one.text)}`)),
     alarm && el('p', el('strong', alarm)),
   ];
 }
@@ -297,7 +298,7 @@ function scheduleRow(one) {
     cells: [
       el('b', one.schedule),
       one.run,
-      one.volumes,
+      names(one.volumes.split(','), 5),
       one.when,
       [last, why && el('p.why', { title: why }, why)],
       one.paused ? el('span.warn', 'Paused') : one.next ? minute(one.next, now()) : 'unknown',
@@ -342,7 +343,7 @@ export function Run({ name, parameters: { runId } }) {
             run.workflowType !== 'ForEachVolume' &&
             el('a', { href: link('volumes', run.volume) }, run.volume),
         ],
-        ['Plan', run.plan],
+        ['Plan', run.plan && capital(run.plan)],
         ['Started', full(run.started)],
         ['Ended', run.ended && `${full(run.ended)}, after ${took(run)}`],
         ['Result', json(run.result)],

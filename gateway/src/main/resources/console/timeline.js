@@ -1,7 +1,7 @@
 // The restore points of a volume, from years down to seconds, or as a list (rule W8).
 
 import { h } from '/vendor/preact.js';
-import { useRef, useState } from '/vendor/hooks.js';
+import { useEffect, useRef, useState } from '/vendor/hooks.js';
 import { now, useAnswer, volumePath } from './api.js';
 import { el, joined } from './dom.js';
 import { MINUTE, SECOND, bytes, capital, count, duration, full, millis, zone } from './format.js';
@@ -162,7 +162,7 @@ function Lanes({ volume, archive, chosen, whole, finest }) {
       ),
     ),
     lanes.map((lane, i) =>
-      h(Lane, { key: i, volume, archive, lane, inner: lanes[i + 1], point, choose }),
+      h(Lane, { key: i, volume, archive, lane, inner: lanes[i + 1], point, moment, choose }),
     ),
   );
 }
@@ -172,6 +172,9 @@ function PointList({ volume, archive, chosen, whole }) {
   const [page, setPage] = useState(
     chosen.isNewest || !chosen.point ? {} : { before: chosen.point.gid + 1 },
   );
+  useEffect(() => {
+    if (chosen.isNewest) setPage({});
+  }, [chosen.isNewest]);
   const { data, error } = useAnswer(
     volumePath(volume, '/points', { archive, limit: LIST_SIZE, ...page }),
     { every: 15 * SECOND },

@@ -1,11 +1,10 @@
 // The page of a volume, or of a virtual machine with one of its disks (rule W8).
 
 import { h } from '/vendor/preact.js';
-import { useState } from '/vendor/hooks.js';
 import { useActions } from './actions.js';
 import { may, now, useAnswer, volumePath } from './api.js';
 import { el, joined } from './dom.js';
-import { takeRefusal } from './download.js';
+import { refusal } from './download.js';
 import { firstFindings } from './findings.js';
 import { SECOND, bytes, count, duration, millis, names } from './format.js';
 import { hops } from './hops.js';
@@ -33,7 +32,6 @@ export const noSuchVolume = name =>
   );
 
 function OneVolume({ row, name, parameters }) {
-  const [refusal] = useState(takeRefusal);
   const { data: volume, error } = useAnswer(volumePath(name), { every: 5 * SECOND });
   const chosen = useChosenPoint(name, parameters);
   const actions = useActions(name);
@@ -78,7 +76,7 @@ function OneVolume({ row, name, parameters }) {
         'p#run-note.note',
         "Your pass does not allow you to start runs. 'backstay console' prints a link that does.",
       ),
-    refusal,
+    refusal(),
     actions.outcome && el('div#action.card', actions.outcome),
     firstFindings(findingsOf(row), FINDINGS_MAX),
     error
