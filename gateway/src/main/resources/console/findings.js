@@ -113,7 +113,7 @@ function findingCard({ level, finding, host }, alike) {
         el('span.unseen', `${capital(level.toLowerCase())}: `),
         el('span', heading(finding)),
       ),
-      el('p', el('code', finding.kind), since),
+      el('p', el('code', finding.kind), since && el('span', since)),
     ),
     el(
       'div',
@@ -136,9 +136,14 @@ function findingCard({ level, finding, host }, alike) {
       el(
         'div.next',
         el('h3', 'What to do'),
-        finding.first && el('p', sentence(finding.first)),
+        finding.first && el('p', sentence(finding.first).replace(/[^.]$/, '$&.')),
         finding.next && [
-          el('p', finding.first ? 'Then type' : 'Type', host && [' on ', el('b', host)], ':'),
+          el(
+            'p',
+            finding.first ? 'The command' : 'Type',
+            host && [finding.first ? ', to type on ' : ' on ', el('b', host)],
+            ':',
+          ),
           command(finding.next),
         ],
         !finding.first && !finding.next && el('p', 'No command helps. See what was found.'),

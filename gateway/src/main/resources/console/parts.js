@@ -158,13 +158,17 @@ export function missingRight(right) {
         : `Your pass does not allow you to ${RIGHTS[right]}.`,
       ' An operator gets a new link with:',
     ),
-    command('backstay console'),
+    command(commandLine('console')),
   );
 }
 
 /** A command line from its words, quoted for bash and zsh. Empty words are left out. */
 export function commandLine(...words) {
-  return ['backstay', ...words.flat().filter(word => word || word === 0)]
+  const { directory, servers = [] } = live.overview ?? {};
+  // The directory is that of the catalog's host, but 'vm' is typed on the machine's.
+  const isElsewhere = words[0] === 'vm' && servers.some(one => one.node !== servers[0].node);
+  const place = directory && !isElsewhere ? ['--dir', directory] : [];
+  return ['backstay', ...place, ...words.flat().filter(word => word || word === 0)]
     .map(word => quoted(String(word)))
     .join(' ');
 }

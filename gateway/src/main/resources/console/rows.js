@@ -6,7 +6,18 @@ import { el, joined } from './dom.js';
 import { stateWord } from './findings.js';
 import { MINUTE, bytes, count } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, ago, card, command, empty, filterField, sentence, state, table } from './parts.js';
+import {
+  TONES,
+  ago,
+  card,
+  command,
+  commandLine,
+  empty,
+  filterField,
+  sentence,
+  state,
+  table,
+} from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 50;
@@ -110,8 +121,8 @@ function nothing(all) {
   return el(
     'div.form.narrow',
     el('p', 'Add a virtual machine or a disk in a terminal. It appears here within seconds.'),
-    command('backstay vm add NAME'),
-    command('backstay volume add NAME --kind plain --device PATH'),
+    command(commandLine('vm', 'add', 'NAME')),
+    command(commandLine('volume', 'add', 'NAME', '--kind', 'plain', '--device', 'PATH')),
   );
 }
 

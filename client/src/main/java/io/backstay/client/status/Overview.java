@@ -19,6 +19,7 @@ import java.util.function.Predicate;
  * @param temporal the state of the server that runs the workflows
  * @param running operations in progress
  * @param unprotected virtual machines that have no backup
+ * @param directory what commands on the catalog's host need as {@code --dir}, if anything
  */
 public record Overview(
     String group,
@@ -30,7 +31,8 @@ public record Overview(
     List<StatusReport.Server> servers,
     StatusReport.State temporal,
     List<CurrentOperation> running,
-    List<Unprotected> unprotected) {
+    List<Unprotected> unprotected,
+    Optional<String> directory) {
 
   /** Whether a row is a single volume, or a virtual machine with all its disks. */
   public enum Kind {
@@ -97,7 +99,8 @@ public record Overview(
           report.servers(),
           report.temporal().state(),
           List.of(),
-          List.of());
+          List.of(),
+          Optional.empty());
     return new OverviewFacts(report, catalog.get(), reports).overview();
   }
 
@@ -120,6 +123,7 @@ public record Overview(
         List.of(),
         temporal,
         running.stream().filter(one -> volumes.test(one.volume())).toList(),
-        List.of());
+        List.of(),
+        directory);
   }
 }

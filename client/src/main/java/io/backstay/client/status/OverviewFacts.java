@@ -60,7 +60,8 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         report.servers(),
         report.temporal().state(),
         report.operations(),
-        unprotected(byRow.keySet()));
+        unprotected(byRow.keySet()),
+        directory(first()).map(Path::toString));
   }
 
   private String rowId(Volume volume) {

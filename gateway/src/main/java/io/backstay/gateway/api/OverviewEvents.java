@@ -102,7 +102,9 @@ public final class OverviewEvents {
         "running",
         overview.running(),
         "unprotected",
-        overview.unprotected());
+        overview.unprotected(),
+        "directory",
+        overview.directory());
   }
 
   /** JSON escapes line breaks, so the data is always a single line. */
