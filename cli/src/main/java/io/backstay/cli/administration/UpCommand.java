@@ -152,7 +152,7 @@ public final class UpCommand extends ShellCommand {
                     file.group(),
                     layout.directory(),
                     administration(file),
-                    console(file)));
+                    console(file, report)));
     return 0;
   }
 
@@ -165,8 +165,10 @@ public final class UpCommand extends ShellCommand {
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
   }
 
-  private static String console(GroupFile group) {
-    return group.consoles().values().stream()
+  private static String console(GroupFile group, StatusReport report) {
+    return group.consoles().keySet().stream()
+        .filter(gateway -> !report.notUp().containsKey(gateway))
+        .map(group.consoles()::get)
         .findFirst()
         .map(web -> "%nconsole: %s (to sign in: backstay console)".formatted(web.origin()))
         .orElse("");
