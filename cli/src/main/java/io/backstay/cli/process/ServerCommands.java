@@ -9,6 +9,7 @@ import io.backstay.cli.administration.ServerSet;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.host.LocalGroup;
+import io.backstay.host.connection.HostReporter;
 import io.backstay.host.failure.SimulatedFailures;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
@@ -162,9 +163,11 @@ public final class ServerCommands {
     public Integer call() throws Exception {
       OwnDirectory.require(shell.layout().directory());
       LogSetup.asServer(Optional.of(shell.layout().log("supervisor").toString()));
-      new Supervisor(
-              shell.layout(), shell.isDefaultDirectory(), shell.launch(), onlyWhile, shell.time())
-          .run();
+      Layout layout = shell.layout();
+      HostReporter reporter =
+          new HostReporter(
+              layout, GroupFile.read(layout), shell.isDefaultDirectory(), shell.time());
+      new Supervisor(layout, reporter, shell.launch(), onlyWhile, shell.time()).run();
       return 0;
     }
   }

@@ -11,7 +11,7 @@ import org.slf4j.LoggerFactory;
  * One of the supervisor's periodic tasks. Nothing restarts the supervisor, so a failure must
  * neither end it nor hold up the other tasks. A lasting failure is logged only now and then.
  */
-final class Chore {
+public final class Chore {
   static final Duration REMIND_EVERY = Duration.ofMinutes(10);
 
   private static final Logger LOG = LoggerFactory.getLogger(Chore.class);
@@ -23,14 +23,14 @@ final class Chore {
   private long failures;
   private long logDueNanos;
 
-  interface Task {
+  public interface Task {
     void run() throws IOException, InterruptedException;
   }
 
   /**
    * @param name completes the sentence "could not ..."
    */
-  Chore(String name, Task task, Time time) {
+  public Chore(String name, Task task, Time time) {
     this(name, task, time, LOG::error);
   }
 
@@ -42,7 +42,7 @@ final class Chore {
     this.logDueNanos = time.nanos();
   }
 
-  void run() throws InterruptedException {
+  public void run() throws InterruptedException {
     try {
       task.run();
     } catch (IOException | RuntimeException e) {

@@ -48,7 +48,7 @@ public final class Supervisor {
   private static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
 
   private final Layout layout;
-  private final boolean isDefaultDirectory;
+  private final Runnable reporter;
 
   private final Launch launch;
   private final Optional<Long> onlyWhile;
@@ -57,17 +57,13 @@ public final class Supervisor {
   private final Time time;
 
   /**
-   * @param isDefaultDirectory whether commands find the group without {@code --dir}
+   * @param reporter reports to the gateways; runs on its own thread until it is interrupted
    * @param onlyWhile stop the group when this process exits
    */
   public Supervisor(
-      Layout layout,
-      boolean isDefaultDirectory,
-      Launch launch,
-      Optional<Long> onlyWhile,
-      Time time) {
+      Layout layout, Runnable reporter, Launch launch, Optional<Long> onlyWhile, Time time) {
     this.layout = layout;
-    this.isDefaultDirectory = isDefaultDirectory;
+    this.reporter = reporter;
     this.launch = launch;
     this.onlyWhile = onlyWhile;
     this.processes = new Processes(layout, table);
@@ -157,13 +153,12 @@ public final class Supervisor {
       add.accept(
           "update the files of " + gateway.name(),
           every(REFRESH_EVERY, () -> user.refresh(gateway.name())));
-    Thread reporter =
-        time.fork("host reports", new HostReporter(layout, group, isDefaultDirectory, time)::run);
+    Thread reporting = time.fork("host reports", reporter);
     while (onlyWhile.isEmpty() || other.filter(table::alive).isPresent()) {
       for (Chore chore : chores) chore.run();
       time.sleep(LOOK_EVERY);
     }
-    reporter.interrupt();
+    reporting.interrupt();
     LOG.info("process {} exited: stopping the group", onlyWhile.get());
     new Stop(processes, time).inOrder(Member.stopOrder(group), LOG::info);
   }

@@ -1,12 +1,11 @@
-package io.backstay.host.supervisor;
+package io.backstay.host.connection;
 
 import io.backstay.client.status.HostReport;
 import io.backstay.device.Tools;
-import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.connection.LocalProbe;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
+import io.backstay.host.supervisor.Chore;
 import io.backstay.host.vm.Libvirt;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusedException;
@@ -32,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * hung gateway or libvirt never delays the supervisor or the reports to other gateways. In a group
  * without gateways, it opens no connection and inspects nothing.
  */
-final class HostReporter {
+public final class HostReporter implements Runnable {
   private static final Duration MACHINES_EVERY = Duration.ofMinutes(1);
 
   /** The servers of a new group need a moment to start. */
@@ -54,7 +53,10 @@ final class HostReporter {
   private Optional<Thread> listing = Optional.empty();
   private volatile Map<String, String> machines = Map.of();
 
-  HostReporter(Layout layout, GroupFile group, boolean isDefaultDirectory, Time time) {
+  /**
+   * @param isDefaultDirectory whether commands find the group without {@code --dir}
+   */
+  public HostReporter(Layout layout, GroupFile group, boolean isDefaultDirectory, Time time) {
     this.lastRead = group;
     this.layout = layout;
     this.isDefaultDirectory = isDefaultDirectory;
@@ -62,7 +64,8 @@ final class HostReporter {
   }
 
   /** Runs until it is interrupted. */
-  void run() {
+  @Override
+  public void run() {
     Chore reporting = new Chore("report to the gateways", this::report, time);
     try {
       time.sleep(FIRST_AFTER);
