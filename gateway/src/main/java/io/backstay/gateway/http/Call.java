@@ -195,7 +195,10 @@ public final class Call {
         "Content-Security-Policy",
         "default-src 'none'; frame-ancestors 'none'; sandbox allow-downloads");
     answer.header("X-Accel-Buffering", "no");
-    sizeBytes.ifPresent(size -> answer.header("Content-Length", String.valueOf(size)));
+    // After "Connection: close", which nginx sends, Jetty would not use chunks unless told to. The
+    // end of the connection would then look like the end of the download.
+    if (sizeBytes.isEmpty()) answer.header("Transfer-Encoding", "chunked");
+    else answer.header("Content-Length", String.valueOf(sizeBytes.get()));
     return answer.stream(Route.DOWNLOAD);
   }
 }
