@@ -130,7 +130,8 @@ public record Hops(
    * @param chain present for a logged volume
    * @param storedBytes disk space used by images and diffs; empty if the archive is unreachable
    * @param fedBy description of where new points come from: the log, schedules or manual runs
-   * @param schedule the times of the first active schedule that adds points
+   * @param schedule the times of the first active schedule that adds points; "unknown" if the
+   *     catalog is unreachable
    * @param retention empty if the archive or the catalog is unreachable
    */
   public record AtArchive(

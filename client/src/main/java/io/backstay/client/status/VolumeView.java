@@ -131,7 +131,8 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
         heard.lateness().feeding(record, server).stream()
             .filter(one -> !one.paused())
             .map(one -> Lateness.words(one.when()))
-            .findFirst(),
+            .findFirst()
+            .or(() -> Optional.of("unknown").filter(_ -> !heard.lateness().isKnown())),
         facts(server)
             .filter(_ -> heard.lateness().isKnown())
             .map(facts ->
