@@ -293,7 +293,7 @@ class RemoteFilesTest {
   private List<String> temporaryDirectories() throws IOException {
     String archive =
         Cbor.hash(ServerConfig.read(joined.layout().config("a1")).directory()).substring(0, 8);
-    return Stream.of(Path.of("/tmp").toFile().list())
+    return Stream.of(Path.of(System.getProperty("java.io.tmpdir")).toFile().list())
         .filter(name -> name.startsWith("backstay-files-" + archive))
         .toList();
   }
