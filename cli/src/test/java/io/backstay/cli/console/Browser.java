@@ -253,10 +253,14 @@ final class Browser implements AutoCloseable {
         """);
   }
 
-  boolean scrollsSideways() {
-    return Boolean.TRUE.equals(
-        script(
-            "const page = document.documentElement; return page.scrollWidth > page.clientWidth"));
+  /** The page if it scrolls sideways, and each card that cuts its content off instead. */
+  List<String> tooWide() {
+    return strings(
+        """
+        return [...document.querySelectorAll('html, .card')]
+          .filter(one => one.scrollWidth > one.clientWidth)
+          .map(one => `${one.localName}#${one.id}`);
+        """);
   }
 
   @Override

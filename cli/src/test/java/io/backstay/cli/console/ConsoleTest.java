@@ -481,7 +481,7 @@ class ConsoleTest {
         browser.emulate(width, scheme);
         String where = "%s, %d px, %s: ".formatted(page, width, scheme);
         browser.accessibilityViolations().forEach(violation -> faults.add(where + violation));
-        if (browser.scrollsSideways()) faults.add(where + "scrolls sideways");
+        browser.tooWide().forEach(element -> faults.add(where + element + " is too wide"));
       }
     }
     return faults;
