@@ -6,7 +6,7 @@ import { may, now, send, volumePath } from './api.js';
 import { el } from './dom.js';
 import { capital, count, duration, millis, minute, names } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, command, facts, failure, hero, sentence } from './parts.js';
+import { TONES, command, facts, failure, hero, localised, sentence } from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 20;
@@ -129,7 +129,7 @@ function findingCard({ level, finding, host }, alike) {
               ),
         ],
         ['Likewise', names([...new Set(alike.map(one => one.finding.volume))], 6)],
-        ['Loses', finding.loses && el('strong', sentence(finding.loses))],
+        ['Loses', ...losses(finding.loses).map(text => el('strong', text))],
         ['Not possible', ...finding.ruledOut.map(one => sentence(one.why))],
         ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
       ]),
@@ -185,6 +185,16 @@ function BackUpNow({ volume }) {
     may('run') && el('p', el('button', { onClick: start }, `Back up ${volume} now`)),
     error && failure(error),
   ];
+}
+
+/** A server's finding has "volume: loss; volume: loss". Equal losses are told once. */
+function losses(text) {
+  const parts = text?.split(/; (?=[\w-]+: )/).map(part => part.match(/^([\w-]+): ([^]*)$/)) ?? [];
+  if (parts.includes(null)) return [sentence(text)];
+  return [...Map.groupBy(parts, part => part[2])].map(([loss, all]) => {
+    const volumes = all.map(part => part[1]);
+    return `${names(volumes, 6)}: ${localised(loss)}`;
+  });
 }
 
 function otherwise(remedies) {

@@ -2,9 +2,11 @@
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';
+import { stateWord } from './findings.js';
 import { SECOND, bytes, count, duration, minute, moment } from './format.js';
 import { isStale, live } from './live.js';
-import { card, state } from './parts.js';
+import { TONES, card, state } from './parts.js';
+import { findRow, isLost } from './rows.js';
 
 /** As for the finding "log-late". */
 const LATE_SECONDS = 60;
@@ -13,7 +15,7 @@ export function hops(volume) {
   const { proxies, archives, replicas } = volume.hops;
   const isLogged = volume.kind === 'logged';
   const rate = volume.log?.bytesPerSecond > 0 ? `${bytes(volume.log.bytesPerSecond)}/s` : 'log';
-  const schedule = live.overview.rows.find(row => row.volumes.includes(volume.name))?.backup;
+  const schedule = findRow(volume.name)?.backup;
   const stages = [
     ['', [storage(volume), ...volume.standbys.map(standby)]],
     [rate, isLogged ? proxies.map(one => proxy(one, volume)) : []],
@@ -56,39 +58,28 @@ function hop(server, role, condition, ...details) {
 const silent = since =>
   state('unknown', since ? `No answer since ${minute(since, now())}` : 'No answer');
 
-function storage({
-  storage: server,
-  kind,
-  state: word,
-  nbdUri,
-  log,
-  device,
-  hops: { storage: out },
-}) {
-  const condition =
-    word === 'UNKNOWN'
-      ? silent()
-      : kind === 'plain'
-        ? state('ok', 'Read at each backup')
-        : !nbdUri
-          ? state('warn', 'Not served')
-          : out?.failingSince
-            ? state('warn', 'Cannot send its log')
-            : log?.protectedNow === false
-              ? state('warn', 'Served, but not backed up')
-              : state('ok', 'Served');
-  return hop(
-    server,
-    'storage',
-    condition,
-    log
-      ? joined([
-          `Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`,
-          out && (out.unsentBytes > 0 ? `${bytes(out.unsentBytes)} not sent` : 'all sent'),
-        ])
-      : device.replace(/^\/vm:.*\/(.*)/, '$1 of the virtual machine'),
-    out?.trouble,
+function storage(volume) {
+  const { log, device } = volume;
+  const out = volume.hops.storage;
+  const unsent = out && (out.unsentBytes > 0 ? `${bytes(out.unsentBytes)} not sent` : 'all sent');
+  const detail = log
+    ? joined([`Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`, unsent])
+    : device.replace(/^\/vm:.*\/(.*)/, '$1 of the virtual machine');
+  return hop(volume.storage, 'storage', storageState(volume), detail, out?.trouble);
+}
+
+function storageState(volume) {
+  if (volume.state === 'UNKNOWN') return silent();
+  const found = live.overview.findings.find(
+    ({ finding }) =>
+      finding.volume === volume.name && finding.server === volume.storage && stateWord(finding),
   );
+  if (found) return state(TONES[found.level], stateWord(found.finding));
+  if (volume.kind === 'plain') return state('ok', 'Read at each backup');
+  if (!volume.nbdUri) return state('warn', 'Not served');
+  if (volume.hops.storage?.failingSince) return state('warn', 'Cannot send its log');
+  if (volume.log?.protectedNow === false) return state('warn', 'Served, but not backed up');
+  return state('ok', 'Served');
 }
 
 function standby({ storage: server, state: word, nbdUri }) {
@@ -118,6 +109,9 @@ function proxy({ server, state: word, since, spool }, volume) {
 
 function archive(copy, volume) {
   const role = copy.server === volume.primary ? 'primary archive' : 'archive';
+  const row = findRow(volume.name);
+  if (row && isLost(row, copy.server))
+    return hop(copy.server, role, state('bad', 'Its files are gone'));
   if (copy.state !== 'UP') return hop(copy.server, role, silent(copy.since));
   const isTroubled = live.overview.findings.some(
     ({ finding }) =>

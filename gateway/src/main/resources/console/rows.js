@@ -51,7 +51,7 @@ export function findingsOf(row) {
   );
 }
 
-function isLost(row, archive) {
+export function isLost(row, archive) {
   return findingsOf(row).some(
     ({ finding }) => finding.kind === 'archive-lost' && finding.server === archive,
   );
@@ -71,7 +71,13 @@ export function stateOf(row) {
   if (hasNothing(row)) return ['bad', 'No copy left'];
   if (row.restorable === 'UNKNOWN') return ['unknown', 'Archive away'];
   if (row.level === 'OK') return ['ok', 'Restorable'];
-  const found = findingsOf(row).filter(one => stateWord(one.finding));
+  const all = findingsOf(row);
+  const lost = row.copies.filter(archive => isLost(row, archive)).length;
+  // The finding is critical, but this volume is still backed up and restorable.
+  if (lost > 0 && all.length === lost && row.protection !== 'UNKNOWN') {
+    return ['warn', `${count(row.copies.length - lost, 'copy', 'copies')} left`];
+  }
+  const found = all.filter(one => stateWord(one.finding));
   const worst = found.find(one => one.level === row.level) ?? found[0];
   const otherwise = row.level === 'UNKNOWN' ? 'Unknown' : 'Needs attention';
   return [TONES[row.level], worst ? stateWord(worst.finding) : otherwise];
@@ -128,7 +134,8 @@ function nothing(all) {
 
 function tableRow(row, history) {
   const [tone, word] = stateOf(row);
-  const why = tone !== 'ok' && !isStale() && row.why && sentence(row.why);
+  const isToldByCopies = row.copies.some(archive => isLost(row, archive));
+  const why = tone !== 'ok' && !isToldByCopies && !isStale() && row.why && sentence(row.why);
   return {
     key: row.id,
     'data-name': row.name,
@@ -136,7 +143,7 @@ function tableRow(row, history) {
       rowLink(row),
       [state(tone, word), why && el('p.why', { title: why }, why)],
       row.upTo ? ago(row.upTo, '') : hasNothing(row) ? 'none' : 'unknown',
-      strip(history[row.volumes[0]]),
+      strip(row.restorable === 'YES' && history[row.volumes[0]]),
       row.backup,
       joined(row.copies.map(archive => copy(row, archive))),
       row.proven ? ago(row.proven) : 'never',

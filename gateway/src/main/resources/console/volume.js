@@ -124,12 +124,13 @@ function summary(row, volume) {
   ]);
 }
 
-/** From the options of 'retain set' to "keeps the last 2d, 14 daily and 12 monthly points". */
+/** From the options of 'retain set' to "keeps points: all for 2d, 14 daily and 12 monthly". */
 function retention(options) {
   if (!options) return 'keeps all points';
-  const kept = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(
-    ([, kind, amount]) =>
-      ({ last: `the last ${amount}`, within: `${amount} of` })[kind] ?? `${amount} ${kind}`,
+  const words = (kind, amount) =>
+    ({ last: `the last ${amount}`, within: `all for ${amount}` })[kind] ?? `${amount} ${kind}`;
+  const kept = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(([, kind, amount]) =>
+    words(kind, amount),
   );
-  return `keeps ${names(kept, kept.length)} points`.replace(/ of(,| and)/, '$1');
+  return `keeps points: ${names(kept, kept.length)}`;
 }
