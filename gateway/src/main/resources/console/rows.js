@@ -42,12 +42,12 @@ export function findRow(name) {
   );
 }
 
-/** The findings about a row's volumes and about the archives that keep them. */
+/** The findings about a row's volumes, its archives, and the server that its trouble names. */
 export function findingsOf(row) {
   return live.overview.findings.filter(({ finding }) =>
     finding.volume
       ? row.volumes.includes(finding.volume)
-      : row.copies.includes(finding.server) || finding.evidence.includes(row.why),
+      : row.copies.includes(finding.server) || row.why?.startsWith(`${finding.server} `),
   );
 }
 
