@@ -44,6 +44,7 @@ const RIGHTS = { see: 'See', run: 'Start runs', files: 'Read files' };
 takeLink();
 start();
 addEventListener('hashchange', () => {
+  if (session.token) session.ended = null;
   takeLink();
   draw();
 });
@@ -82,7 +83,7 @@ function SignIn() {
         session.ended && failure(session.ended),
         el(
           'p',
-          'The console has no passwords. On a host of the group, or wherever you keep an ',
+          'The console has no passwords. On the first host of the group, or wherever you keep an ',
           "operator's key, type:",
         ),
         command('backstay console'),

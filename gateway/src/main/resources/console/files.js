@@ -160,10 +160,20 @@ function Directory({ here, listing, data, file }) {
   const { field, shown, more } = useFiltered(data?.entries ?? [], 'Filter this folder');
   const partitions = listing.data?.partitions ?? [];
   const isOpen = data?.partition != null;
+  const section = useRef();
+  useEffect(() => {
+    // The link that led here is gone, and with it the keyboard's position.
+    if (document.activeElement === document.body) section.current.focus({ preventScroll: true });
+  }, []);
   const end = minute(session.pass.until.files, now());
   return el(
     'section#entries.card',
-    { 'aria-label': 'Folder', 'aria-busy': !listing.isCurrent },
+    {
+      ref: section,
+      tabIndex: -1,
+      'aria-label': `Folder ${here.path}`,
+      'aria-busy': !listing.isCurrent,
+    },
     el(
       'header',
       pathLinks(here, partitions),
@@ -248,7 +258,8 @@ function partitionTable(here, partitions) {
 }
 
 function entryRow(here, entry, file) {
-  const partition = here.place.partition;
+  // Naming the only partition would change the request, and so read the folder again.
+  const partition = here.place.partition || undefined;
   const href = here.to(
     entry.kind === 'directory'
       ? { partition, path: join(here.path, entry.name) }

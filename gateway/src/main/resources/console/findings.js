@@ -221,7 +221,9 @@ export function unknownList({ unknown }) {
     unknown.length > 0 &&
     el(
       'ul#unknown.card.plain',
-      unknown.map(text => el('li', el('span.unknown', el('span', 'Not known now: ', text)))),
+      unknown.map(text =>
+        el('li', el('span.unknown', el('span', 'Not known now: ', localised(text)))),
+      ),
     )
   );
 }
@@ -229,7 +231,7 @@ export function unknownList({ unknown }) {
 export function Findings() {
   const [shown, setShown] = useState(PAGE_SIZE);
   const { findings, level } = live.overview;
-  const isKnown = !isStale() && level !== 'UNKNOWN';
+  const isKnown = !isStale() && level === 'OK';
   return [
     findings.length > 0
       ? hero(

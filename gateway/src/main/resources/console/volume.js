@@ -117,8 +117,9 @@ function summary(row, volume) {
         ? 'Logged volume'
         : 'Plain volume',
     bytes(row.sizeBytes),
-    { continuous: 'backed up continuously', manual: 'backed up by hand' }[row.backup] ??
-      `backed up ${row.backup}`,
+    { continuous: 'backed up continuously', manual: 'backed up by hand', unknown: '' }[
+      row.backup
+    ] ?? `backed up ${row.backup}`,
     count(row.copies.length, 'copy', 'copies'),
     primary?.retention && retention(primary.retention.policy),
   ]);
