@@ -121,7 +121,9 @@ final class Xfs implements FileSystemReader {
 
     Optional<String> link() {
       return Optional.ofNullable(fields.get("u3.symlink"))
-          .map(quoted -> quoted.replaceAll("^\"|\"$", ""));
+          .map(quoted -> quoted.replaceAll("^\"|\"$", ""))
+          // A line break in the target would cut it short.
+          .filter(target -> GuestPaths.encode(target).length == number("core.size"));
     }
 
     int permissions() {
