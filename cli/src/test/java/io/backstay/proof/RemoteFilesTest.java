@@ -228,7 +228,7 @@ class RemoteFilesTest {
       assertThat(
               refusal(
                   dialer.dial("a1", address),
-                  signed(token("other", "--may", "files", "--volumes", "w")),
+                  signed(token("other", "--may", "files", "--volumes", "w*")),
                   () -> {}))
           .contains("does not cover");
       JsonNode token = token("eve", "--may", "files");
