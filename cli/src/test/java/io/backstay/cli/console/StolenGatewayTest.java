@@ -46,6 +46,8 @@ class StolenGatewayTest {
           "DescribeWorker",
           "ListVolumes",
           "ListPoints",
+          "SumUpPoints",
+          "OutlinePoints",
           "ReadCatalog",
           "ListSchedules",
           "ListRuns",
@@ -143,7 +145,7 @@ class StolenGatewayTest {
     if (type == List.class) return name.equals("archives") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
     if (type == Bytes.class) return Bytes.of(new byte[16]);
-    if (type == Instant.class) return Instant.EPOCH;
+    if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);
     if (type == Duration.class) return Duration.ofHours(1);
     if (type.isEnum()) return type.getEnumConstants()[0];
     if (type.isSealed()) return example(cases(type).findFirst().orElseThrow(), name);
