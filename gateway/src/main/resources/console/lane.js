@@ -226,7 +226,7 @@ function tags(marks, gaps, x, width, cursor) {
       const at = x(mark.time) - 14 * others.length;
       return take(at - 6.5, at + 6.5) ? [{ ...mark, at }] : [];
     });
-  const words = { label: mark => shortened(mark.text), proof: () => 'Proven', lock: () => '' };
+  const words = { label: mark => shortened(mark.text), proof: () => 'Verified', lock: () => '' };
   return [
     shown.map(mark => [
       el('g', { transform: `translate(${mark.at})` }, markShape(mark.kind)),

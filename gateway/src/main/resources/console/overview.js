@@ -178,7 +178,7 @@ function figures(rows) {
       share(proofs.filter(time => now() - time < 7 * DAY)),
       proofs.length > 0
         ? `newest proof ${duration(now() - Math.max(...proofs))} ago`
-        : 'nothing was verified yet',
+        : 'none was compared with its source',
     ),
   );
 }
@@ -249,7 +249,8 @@ function Running({ running }) {
 }
 
 function operation({ kind, volume, server, bytesDone, bytesTotal, waiting }) {
-  const name = `${capital(kind.replaceAll('-', ' '))} of ${volume}`;
+  const words = capital(kind.replaceAll('-', ' '));
+  const name = `${words}${/backup|snapshot/.test(kind) ? ' of' : ''} ${volume}`;
   return el(
     'li',
     el(

@@ -106,7 +106,7 @@ function legend() {
     item(square('quiet'), 'Continuous'),
     item(square('gap'), 'Gap'),
     item(markShape('label'), 'Label'),
-    item(markShape('proof'), 'Proven'),
+    item(markShape('proof'), 'Verified'),
     item(markShape('lock'), 'Locked'),
   ];
 }
@@ -181,7 +181,7 @@ function PointList({ volume, archive, chosen, whole }) {
   );
   if (!data) return error ? failure(error) : loading();
   const [oldest, newest] = [data[0], data.at(-1)];
-  const proven = new Set(whole.marks.filter(one => one.kind === 'proof').map(one => one.gid));
+  const verified = new Set(whole.marks.filter(one => one.kind === 'proof').map(one => one.gid));
   const rows = data
     .toReversed()
     .map(point => ({
@@ -192,7 +192,7 @@ function PointList({ volume, archive, chosen, whole }) {
         point.gid,
         joined([
           point.label && el('b', point.label),
-          proven.has(point.gid) && 'proven',
+          verified.has(point.gid) && 'verified',
           point.lockedUntil && `locked until ${full(point.lockedUntil)}`,
         ]),
         bytes(point.storedBytes),
