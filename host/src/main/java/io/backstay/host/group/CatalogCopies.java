@@ -35,23 +35,19 @@ public record CatalogCopies(Layout layout, String group) {
 
   /** All copies, including damaged ones. */
   public List<Path> files() throws IOException {
-    List<Path> places = new ArrayList<>(List.of(layout.operator()));
+    List<Path> places = new ArrayList<>();
     if (Files.isDirectory(layout.servers()))
       try (Stream<Path> servers = Files.list(layout.servers())) {
         servers.sorted().forEach(places::add);
       }
-    List<Path> files =
-        places.stream()
-            .map(place -> place.resolve(CatalogCopy.FILE))
-            .filter(Files::exists)
-            .toList();
-    // A compromised gateway could forge its copy, so that is only a last resort (rule W15).
+    // A gateway could forge its copy, so that counts only on a host without other servers.
     GatewayUser gateways = new GatewayUser(layout);
-    List<Path> trusted =
-        files.stream()
-            .filter(file -> !gateways.runs(file.getParent().getFileName().toString()))
-            .toList();
-    return trusted.isEmpty() ? files : trusted;
+    if (!places.stream().allMatch(gateways::owns)) places.removeIf(gateways::owns);
+    places.addFirst(layout.operator());
+    return places.stream()
+        .map(place -> place.resolve(CatalogCopy.FILE))
+        .filter(Files::exists)
+        .toList();
   }
 
   /**

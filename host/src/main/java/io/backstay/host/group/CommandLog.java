@@ -83,7 +83,9 @@ public record CommandLog(Layout layout, Path file) implements GivenCommands {
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(own.getParent())) {
       for (Path entry : entries) {
         String name = entry.getFileName().toString();
-        if (Files.isDirectory(entry)) logs.add(ofServer(layout, name).file());
+        // A link leads to the directory of a gateway, which could forge entries (rule W15).
+        if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
+          logs.add(ofServer(layout, name).file());
         else if (name.endsWith(OF_SERVER + ".log")) logs.add(entry);
       }
     }

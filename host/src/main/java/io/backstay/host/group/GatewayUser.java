@@ -38,6 +38,12 @@ record GatewayUser(Layout layout) {
     return isLink(layout.ownLogs(server), copies().ownLogs(server));
   }
 
+  /** Whether a gateway could have forged the files in this server's directory (rule W15). */
+  boolean owns(Path serverDirectory) {
+    String server = serverDirectory.getFileName().toString();
+    return runs(server) || isLink(serverDirectory, copies().serverDirectory(server));
+  }
+
   /** The directory that the server's process reads. */
   Layout seenBy(String server) {
     return runs(server) ? copies() : layout;

@@ -140,6 +140,7 @@ public final class KitCopies {
     if (!Files.isDirectory(layout.servers())) return List.of();
     try (Stream<Path> directories = Files.list(layout.servers())) {
       return directories
+          .filter(one -> !new GatewayUser(layout).owns(one))
           .map(one -> one.resolve(FILE))
           .filter(Files::exists)
           .sorted(Comparator.comparingLong((Path kit) -> kit.toFile().lastModified()).reversed())

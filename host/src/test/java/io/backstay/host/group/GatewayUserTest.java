@@ -1,0 +1,56 @@
+package io.backstay.host.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.GivenCommand;
+import io.backstay.server.CatalogCopy;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Root ignores the files that a compromised gateway plants in its own directories (rule W15). */
+class GatewayUserTest {
+  @TempDir private Path directory;
+  private Layout layout;
+
+  @BeforeEach
+  void adoptGateway() throws IOException {
+    layout = new Layout(directory);
+    Files.createDirectories(layout.ownLogs("g0").getParent());
+    Files.createSymbolicLink(layout.ownLogs("g0"), new GatewayUser(layout).copies().ownLogs("g0"));
+  }
+
+  private Path plant(String server, String file) throws IOException {
+    return Files.createFile(Files.createDirectories(layout.serverDirectory(server)).resolve(file));
+  }
+
+  @Test
+  void aRecoveryKitOfAGatewayIsNeverRead() throws IOException {
+    plant("g0", KitCopies.FILE);
+    Path real = plant("a0", KitCopies.FILE);
+
+    assertThat(KitCopies.files(layout)).containsExactly(real);
+  }
+
+  @Test
+  void itsCopyOfTheCatalogCountsOnlyOnAHostWithoutOtherServers() throws IOException {
+    Path copy = plant("g0", CatalogCopy.FILE);
+    assertThat(new CatalogCopies(layout, "g").files()).containsExactly(copy);
+
+    Files.createDirectories(layout.serverDirectory("a0"));
+    assertThat(new CatalogCopies(layout, "g").files()).isEmpty();
+  }
+
+  @Test
+  void aGatewayCannotAddToTheLogOfCommands() throws IOException {
+    Files.createSymbolicLink(layout.ownLogs("g1"), Files.createDirectory(directory.resolve("own")));
+    CommandLog.ofServer(layout, "g1")
+        .add(new GivenCommand(Instant.EPOCH, "root", "h", "forged", 0));
+
+    assertThat(new CommandLog(layout).newest(10)).isEmpty();
+  }
+}
