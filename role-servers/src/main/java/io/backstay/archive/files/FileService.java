@@ -128,8 +128,8 @@ public final class FileService {
     String user = authorise(open).map(Pass::holder).orElse(channel.peer().name());
     take(readerSlots, "requests for files", READERS_MAX);
     Reader reader = new Reader(channel, open, time);
-    readers.add(reader);
     try {
+      admit(reader);
       if (open.wanted() == Message.OpenFiles.Wanted.LIST) onOwnThread(() -> list(reader, open));
       else download(reader, open, user, channel.peer().name());
     } finally {
@@ -147,9 +147,17 @@ public final class FileService {
     return Optional.of(pass);
   }
 
+  private synchronized void admit(Reader reader) throws RefusedException {
+    reader.requireRoom(readers);
+    readers.add(reader);
+  }
+
   private static void take(Semaphore slots, String what, int limit) throws RefusedException {
-    if (slots.tryAcquire()) return;
-    throw new RefusedException(
+    if (!slots.tryAcquire()) throw busy(what, limit);
+  }
+
+  static RefusedException busy(String what, int limit) {
+    return new RefusedException(
         Refusal.of(RefusalCode.BUSY, "too many %s are in progress".formatted(what))
             .found("%d, the limit".formatted(limit))
             .next("try again when a download has finished"));
@@ -214,7 +222,7 @@ public final class FileService {
   /** The server's log has the start of a download, and the log of commands its outcome. */
   private void download(Reader reader, Message.OpenFiles open, String user, String from)
       throws RefusedException, IOException, InterruptedException {
-    boolean isImage = open.wanted() == Message.OpenFiles.Wanted.IMAGE;
+    boolean isImage = reader.isImage();
     String command =
         "download %s --gid %d%s%s"
             .formatted(

@@ -5,6 +5,7 @@ import io.backstay.files.FileSink;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
 import io.backstay.seam.Time;
 import io.backstay.transfer.Pace;
 import io.backstay.transfer.Prefetch;
@@ -16,6 +17,8 @@ import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,6 +31,11 @@ final class Reader implements FileSink {
    * Ends a reader that stopped reading, or a program that a hostile file system sent into a loop.
    */
   static final Duration STALL_MAX = Duration.ofMinutes(10);
+
+  /** One pass cannot take all readers, open points or images, and so keep an operator out. */
+  private static final int PER_PASS_MAX = OpenPoints.POINTS_MAX - 2;
+
+  private static final int IMAGES_PER_PASS_MAX = FileService.IMAGES_MAX - 1;
 
   interface Check {
     void authorise(Message.OpenFiles open)
@@ -66,6 +74,27 @@ final class Reader implements FileSink {
           Optional.of(
               Refusal.of(RefusalCode.UNREACHABLE, "the pass cannot be checked: " + e.getMessage()));
     }
+  }
+
+  boolean isImage() {
+    return open.wanted() == Message.OpenFiles.Wanted.IMAGE;
+  }
+
+  /**
+   * @throws RefusedException {@code busy} if this reader's pass already has its share
+   */
+  void requireRoom(Collection<Reader> others) throws RefusedException {
+    List<Reader> same = others.stream().filter(this::hasSamePass).toList();
+    if (same.size() >= PER_PASS_MAX)
+      throw FileService.busy("requests with this pass", PER_PASS_MAX);
+    if (isImage() && same.stream().filter(Reader::isImage).count() >= IMAGES_PER_PASS_MAX)
+      throw FileService.busy("downloads of whole points with this pass", IMAGES_PER_PASS_MAX);
+  }
+
+  /** Compares the content, because anybody can derive a second valid signature from the first. */
+  private boolean hasSamePass(Reader other) {
+    return open.pass().isPresent()
+        && open.pass().map(Signed::content).equals(other.open.pass().map(Signed::content));
   }
 
   void whenStalled(Runnable action) {
