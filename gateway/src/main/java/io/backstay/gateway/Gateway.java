@@ -61,7 +61,12 @@ public final class Gateway implements AutoCloseable {
     this.reports = new HostReports(connection);
     this.passes = new Passes(parts.authority(), parts.key(), connection, connection::known, time);
     GroupClient client = new GroupClient(connection, reports);
-    this.surveys = new Surveys(client, connection::known, parts.metrics());
+    this.surveys =
+        new Surveys(
+            client,
+            new GroupClient(connection, new HostReports(connection)),
+            connection::known,
+            parts.metrics());
     this.web =
         new WebServer(
             address, Api.ROUTES, new Call.Context(client, surveys, passes, time), parts.metrics());

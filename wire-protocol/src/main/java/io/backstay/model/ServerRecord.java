@@ -2,6 +2,7 @@ package io.backstay.model;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -121,5 +122,14 @@ public record ServerRecord(
     return labels.entrySet().stream()
         .map(label -> label.getKey() + "=" + label.getValue())
         .collect(Collectors.joining(", "));
+  }
+
+  /**
+   * Whether this server is believed about its host. A gateway is the most exposed server, so it is
+   * believed only if the host has nothing but gateways (rule W15).
+   */
+  public boolean speaksForHost(List<ServerRecord> group) {
+    return role != Role.GATEWAY
+        || group.stream().noneMatch(other -> other.node.equals(node) && other.role != Role.GATEWAY);
   }
 }

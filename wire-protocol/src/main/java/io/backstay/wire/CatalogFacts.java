@@ -1,6 +1,7 @@
 package io.backstay.wire;
 
 import io.backstay.model.CatalogMark;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -10,4 +11,8 @@ import java.util.Optional;
  * @param other the catalog's state, if it has diverged from {@code known}. The server then keeps
  *     its copy, and does not communicate with servers that have a different history (rule J3)
  */
-public record CatalogFacts(CatalogMark known, Optional<CatalogMark> other) {}
+public record CatalogFacts(CatalogMark known, Optional<CatalogMark> other) {
+  public CatalogFacts {
+    Objects.requireNonNull(known, "known");
+  }
+}

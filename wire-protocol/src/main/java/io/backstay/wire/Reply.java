@@ -6,6 +6,7 @@ import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Cut;
 import io.backstay.model.GivenCommand;
+import io.backstay.model.Names;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Pass;
 import io.backstay.model.Point;
@@ -66,6 +67,7 @@ public sealed interface Reply {
       Stability stability)
       implements Reply {
     public ServerFacts {
+      Objects.requireNonNull(certificateExpiry, "certificateExpiry");
       stability = Objects.requireNonNullElse(stability, Stability.UNKNOWN);
       copies = copies == null ? List.of() : List.copyOf(copies);
     }
@@ -141,6 +143,8 @@ public sealed interface Reply {
       Optional<SpoolFacts> spool,
       Optional<ArchiveFacts> archive) {
     public VolumeFacts {
+      // The name of an unknown volume ends up in a suggested command.
+      Names.require("volume", volume);
       running = List.copyOf(running);
       troubles = List.copyOf(troubles);
     }
@@ -442,7 +446,12 @@ public sealed interface Reply {
   /**
    * @param url the address to open in a browser, without a trailing slash
    */
-  record ConsoleUrl(String url) implements Reply {}
+  record ConsoleUrl(String url) implements Reply {
+    public ConsoleUrl {
+      if (!url.matches("https?://[\\w.:\\[\\]-]+"))
+        throw new IllegalArgumentException("the console's address is not an http or https URL");
+    }
+  }
 
   record SignedRecord(Signed record) implements Reply {}
 

@@ -55,6 +55,9 @@ public sealed interface Step {
     /** The shell on the other host parses the command a second time. */
     private String overSsh() {
       String line = step.command();
+      // An interactive shell expands "!" even between double quotes.
+      if (line.contains("!"))
+        return "ssh %s %s".formatted(CommandOfRun.quoted(host), CommandOfRun.quoted(line));
       return "ssh %s %s"
           .formatted(
               CommandOfRun.quoted(host),

@@ -21,4 +21,11 @@ class RemedyTest {
         .isEqualTo("ssh h1 \"%s\"".formatted(ended.command()))
         .contains("'full-backup/my vol'");
   }
+
+  /** An interactive shell expands "!" even between double quotes. */
+  @Test
+  void aCommandForAnotherHostIsSafeFromHistoryExpansion() {
+    assertThat(new Step.EndRun("a!!").on("h2").command())
+        .isEqualTo("ssh h2 'backstay temporal workflow terminate --workflow-id '\\''a!!'\\'''");
+  }
 }

@@ -1,6 +1,7 @@
 package io.backstay.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.VolumeKind;
 import io.backstay.twin.Brief;
@@ -77,5 +78,12 @@ class UnknownVolumeTest {
                     "a0", has("gone", 0, Optional.empty(), ARCHIVE),
                     "p0", has("v", SPOOL, Optional.empty()))))
         .isEmpty();
+  }
+
+  /** The name would end up in a command for the first host. */
+  @Test
+  void aServerCannotReportAVolumeWhoseNameIsAShellCommand() {
+    assertThatThrownBy(() -> has("x; reboot", Optional.empty(), ARCHIVE))
+        .hasMessageContaining("is not a valid volume name");
   }
 }

@@ -8,6 +8,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.cli.console.Gateways.Got;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.console.PassText;
+import io.backstay.client.server.ServerClient;
 import io.backstay.client.status.HostFacts;
 import io.backstay.client.status.HostReport;
 import io.backstay.gateway.api.Api;
@@ -20,6 +21,7 @@ import io.backstay.model.Pass.Right;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Revocations;
 import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.Signed;
 import io.backstay.twin.Extra;
@@ -46,12 +48,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Rules W2 to W4 and W15, against the real HTTP server. */
@@ -424,20 +426,65 @@ class GatewayTest {
     assertThat(deep.json().path("level").asText()).isEqualTo("CRITICAL");
   }
 
-  @Test
-  void aHostMayReportOnlyAboutItself() throws Exception {
+  private Reply report(String sender, Role role, String node, String directory) throws Exception {
     HostFacts facts =
         new HostFacts(
-            Map.of(), 0, Map.of(), List.of(), List.of(), List.of(), Map.of(), List.of(), List.of(),
+            Map.of(),
+            0,
+            Map.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            Map.of(),
+            List.of("ca/ca.crt"),
+            List.of(),
             "/");
-    Function<String, Command> report =
-        node ->
-            new Command.ReportHost(
-                Bytes.of(Cbor.write(new HostReport(node, "/", true, facts, Map.of()))));
-    Peer archive = new Peer("g", "a0", Role.ARCHIVE);
+    HostReport report = new HostReport(node, directory, false, facts, Map.of());
+    return group
+        .gateway("g0")
+        .answer(new Peer("g", sender, role), new Command.ReportHost(Bytes.of(Cbor.write(report))));
+  }
 
-    assertThat(group.gateway("g0").answer(archive, report.apply("h2"))).isEqualTo(new Reply.Done());
-    assertThatThrownBy(() -> group.gateway("g0").answer(archive, report.apply("h1")))
+  @Test
+  void aHostMayReportOnlyAboutItself() throws Exception {
+    assertThat(report("a0", Role.ARCHIVE, "h2", "/")).isEqualTo(new Reply.Done());
+    assertThat(report("ann", Role.OPERATOR, "h1", "/")).isEqualTo(new Reply.Done());
+    assertThatThrownBy(() -> report("a0", Role.ARCHIVE, "h1", "/"))
         .hasMessageContaining("a0 may not report for host h1");
+    assertThatThrownBy(() -> report("g1", Role.GATEWAY, "h1", "/"))
+        .hasMessageContaining("g1 may not report for host h1");
+  }
+
+  /** Waits for the next survey. */
+  @Test
+  @Extra
+  @Timeout(30)
+  void aMalformedReportDoesNotStopTheSurveys() throws Exception {
+    report("a0", Role.ARCHIVE, "h2", "/not\0a path");
+    Instant reported = Instant.now();
+    String token = group.console().token(pass("*", Right.SEE)).token();
+
+    LiveGroup.await("a new survey", () -> surveyed(token).isAfter(reported));
+  }
+
+  private Instant surveyed(String token) {
+    try {
+      Gateways.Got got =
+          group.send("g0", "GET /api/v1/overview", "", "Authorization: Bearer " + token);
+      return Instant.parse(got.json().path("time").asText());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** The gateways of this test refuse the operator list. */
+  @Test
+  void aGatewayCannotKeepARemovalOfAnOperatorFromOtherServers() throws Exception {
+    group.tell(
+        "c0", new Command.WriteServer(new ServerRecord("s0", Role.STORAGE, "h2", "h2:2", ""), 0));
+    group.isCatalogDown = true;
+
+    assertThat(new ServerClient(group).announceOperators(group.signer().sign(new byte[1])))
+        .containsKeys("g0", "s0");
   }
 }

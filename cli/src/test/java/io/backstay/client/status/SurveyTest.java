@@ -2,6 +2,7 @@ package io.backstay.client.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.diagnosis.Problem;
 import io.backstay.host.connection.LocalProbe;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
@@ -14,17 +15,22 @@ import io.backstay.model.RequestingRun;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.pki.FixedTime;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
+import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.Crashes;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -191,5 +197,60 @@ class SurveyTest {
 
     assertThat(report.volumes()).hasSize(MANY);
     assertThat(servers.calls).hasSize(5).hasAtLeastOneElementOfType(Command.AskAboutPaths.class);
+  }
+
+  /** Rule W15. */
+  @Test
+  void aGatewayCannotDiscreditOtherServers() throws Exception {
+    History history = History.first(new Random(1));
+    List<ServerRecord> all = new ArrayList<>(GROUP.servers());
+    all.add(new ServerRecord("g0", Role.GATEWAY, "n1", "n1:1", ""));
+    all.add(new ServerRecord("p0", Role.PROXY, "n1", "n1:2", ""));
+    Reply lies =
+        new Reply.ServerFacts(
+            "g0",
+            Role.GATEWAY,
+            "n1",
+            "g",
+            1,
+            SINCE,
+            "test",
+            SINCE.plus(Duration.ofDays(36500)),
+            Optional.empty(),
+            Optional.of(
+                new CatalogFacts(
+                    new CatalogMark(history, 99), Optional.of(new CatalogMark(history, 1)))),
+            List.of(new Reply.OlderCopy("s0", "n9:1", SINCE)),
+            new Stability(
+                List.of(new Crashes("p0", 9, SINCE, SINCE, Crashes.Cause.SIGNAL, "")),
+                List.of(),
+                0));
+    Servers servers =
+        new Servers() {
+          @Override
+          public Reply call(String server, Command command) {
+            if (command instanceof Command.ListSchedules) return new Reply.Schedules(List.of());
+            return server.equals("g0") ? lies : new Reply.Done();
+          }
+
+          @Override
+          public CatalogView catalog() {
+            return Brief.catalogView(
+                new CatalogMark(history, 1), "g", SINCE, all, Map.of(), Map.of(), List.of());
+          }
+        };
+
+    StatusReport report =
+        new Survey(
+                new LocalProbe(new Layout(directory), GROUP),
+                servers,
+                () -> {},
+                new FixedTime(SINCE))
+            .take();
+
+    assertThat(report.problems())
+        .extracting(Problem::about)
+        .contains("g0")
+        .doesNotContain("c0", "s0", "p0");
   }
 }

@@ -185,6 +185,10 @@ public final class ServerClient {
         servers.tell(server.name(), new Command.ChangeOperators(operators));
       } catch (IOException e) {
         missing.put(server.name(), String.valueOf(e.getMessage()));
+      } catch (RefusedException e) {
+        // A compromised gateway must not keep the list from the remaining servers (rule W15).
+        if (server.role() != Role.GATEWAY) throw e;
+        missing.put(server.name(), e.refusal().message());
       }
     }
     return missing;
@@ -204,8 +208,10 @@ public final class ServerClient {
     // Installed from the package, only storage servers and archives can read all logs of their
     // host.
     List<Role> preferred = List.of(Role.WORKER, Role.STORAGE, Role.ARCHIVE);
+    List<ServerRecord> all = all();
     for (ServerRecord server :
-        all().stream()
+        all.stream()
+            .filter(one -> one.speaksForHost(all))
             .sorted(Comparator.comparing(one -> -preferred.indexOf(one.role())))
             .toList()) {
       if (done.contains(server.node())) continue;

@@ -310,13 +310,14 @@ final class ServerProblems {
   /**
    * A lone server that has diverged from the catalog may just have taken part in a rehearsal. The
    * catalog itself is stale if most servers have diverged from it, or if any server has a later
-   * state of the catalog's history (rule J5).
+   * state of the catalog's history (rule J5). Gateways have no say (rule W15).
    */
   boolean isCatalogOld() {
-    List<StatusReport.Server> others = others();
+    List<StatusReport.Server> others =
+        others().stream().filter(server -> server.role() != Role.GATEWAY).toList();
     long answering =
         report.servers().stream()
-            .filter(server -> server.role() != Role.CATALOG)
+            .filter(server -> server.role() != Role.CATALOG && server.role() != Role.GATEWAY)
             .filter(server -> server.state() == StatusReport.State.UP)
             .count();
     return others.size() * 2L > answering
@@ -418,7 +419,12 @@ final class ServerProblems {
     Optional<KnownHosts.Known> other = hosts.reporter(one.name());
     if (other.isPresent()) {
       Problem there = seenFrom(other.get()).problem(one, volumes);
-      return there.with(there.remedy().on(other.get().address()));
+      String host = other.get().address();
+      // For a copied server, the advice is text from the report, which that host could forge.
+      return there.with(
+          there.kind() == Kind.SERVER_COPIED
+              ? Remedy.byHand("run 'backstay doctor' on " + host).losing(ONLY_THERE)
+              : there.remedy().on(host));
     }
 
     List<Problem.IfGone> otherwise =

@@ -20,6 +20,7 @@ import io.backstay.wire.Protocol;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogSchedules;
 import java.io.IOException;
@@ -201,7 +202,7 @@ public final class Survey {
         note(() -> troubles.put(server.name(), refused.refusal().message()));
         return;
       }
-      note(() -> facts.put(server.name(), itself));
+      note(() -> facts.put(server.name(), credible(server, itself)));
       switch (server.role()) {
         case STORAGE, PROXY, ARCHIVE -> {
           Reply reply = asked.call(server.name(), new Command.ListVolumes());
@@ -222,6 +223,24 @@ public final class Survey {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Drops what a compromised gateway could use against other servers (rule W15). */
+  private static Reply credible(ServerRecord server, Reply reply) {
+    if (server.role() != Role.GATEWAY || !(reply instanceof Reply.ServerFacts told)) return reply;
+    return new Reply.ServerFacts(
+        server.name(),
+        server.role(),
+        server.node(),
+        told.group(),
+        told.pid(),
+        told.started(),
+        told.software(),
+        told.certificateExpiry(),
+        Optional.empty(),
+        told.catalog(),
+        List.of(),
+        Stability.UNKNOWN);
   }
 
   /** Fetches the latest verifications, to detect overdue verification schedules (rule S3). */

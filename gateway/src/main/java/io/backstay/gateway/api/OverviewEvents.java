@@ -62,7 +62,8 @@ public final class OverviewEvents {
           event(
               out,
               sent.isEmpty() ? "overview" : "change",
-              update(sent, overview, call.surveys().age(survey)));
+              OtherVolumes.hide(
+                  update(sent, overview, call.surveys().age(survey)), call.pass(), survey));
           sent = Optional.of(overview);
           watch.await(Surveys.EVERY.multipliedBy(2));
         }

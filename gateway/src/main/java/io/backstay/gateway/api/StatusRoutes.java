@@ -22,7 +22,8 @@ final class StatusRoutes {
                   Access.SEE,
                   "Whether everything can be restored, up to when, and what to do",
                   "api-overview",
-                  call -> call.json(OverviewEvents.visible(call.surveys().latest(), call.pass())))
+                  call ->
+                      limited(call, OverviewEvents.visible(call.surveys().latest(), call.pass())))
               .filteringVolumes(),
           Route.get(
                   "/events",
@@ -58,14 +59,14 @@ final class StatusRoutes {
                   Access.SEE,
                   "The same as 'backstay volume list'",
                   "volume-list",
-                  call -> call.json(volumes(call)))
+                  call -> limited(call, volumes(call)))
               .filteringVolumes(),
           Route.get(
               "/volumes/{volume}",
               Access.SEE,
               "The state of one volume, and the path of its data",
               "volume",
-              call -> call.json(volume(call))),
+              call -> limited(call, volume(call))),
           Route.get(
               "/servers",
               Access.SEE,
@@ -89,6 +90,11 @@ final class StatusRoutes {
               call -> call.json(call.client().schedules().policies())));
 
   private StatusRoutes() {}
+
+  private static void limited(Call call, Object answer)
+      throws RefusedException, IOException, InterruptedException {
+    call.json(OtherVolumes.hide(answer, call.pass(), call.surveys().latest()));
+  }
 
   private static StatusReport report(Call call) throws RefusedException, InterruptedException {
     return call.surveys().latest().report();

@@ -1,9 +1,7 @@
 package io.backstay.gateway.api;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import io.backstay.client.console.ShownRun;
 import io.backstay.client.schedule.ListedSchedule;
 import io.backstay.model.Names;
@@ -13,7 +11,6 @@ import io.backstay.workflow.RecoverRaft;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -22,11 +19,6 @@ import java.util.stream.Stream;
  * @param all the names of the group's volumes
  */
 record VisibleRuns(Pass pass, Set<String> all) {
-  private static final Pattern WORD = Pattern.compile("[A-Za-z0-9_-]+");
-
-  /** The fields of a run that quote servers, which may name another volume that is in the way. */
-  private static final List<String> QUOTING = List.of("waiting", "alarm", "error");
-
   /**
    * @param volumes a run's volumes, separated by commas. A run for a pattern is never visible
    */
@@ -42,30 +34,7 @@ record VisibleRuns(Pass pass, Set<String> all) {
   JsonNode limited(ShownRun shown) {
     ObjectNode run = Cbor.json().valueToTree(shown);
     run.putArray("earlier");
-    for (String field : QUOTING) run.set(field, masked(run.get(field)));
-    return run;
-  }
-
-  private JsonNode masked(JsonNode value) {
-    return switch (value) {
-      case ObjectNode object -> {
-        object.properties().stream()
-            .filter(field -> !field.getKey().equals("code"))
-            .forEach(field -> field.setValue(masked(field.getValue())));
-        yield object;
-      }
-      case ArrayNode array ->
-          array.arrayNode().addAll(array.valueStream().map(this::masked).toList());
-      case TextNode text ->
-          new TextNode(
-              WORD.matcher(text.asText())
-                  .replaceAll(word -> isHidden(word.group()) ? "(another volume)" : word.group()));
-      default -> value;
-    };
-  }
-
-  private boolean isHidden(String name) {
-    return all.contains(name) && !pass.covers(name);
+    return new OtherVolumes(pass, all).hide(run);
   }
 
   /** Empty if the schedule selects none of the pass's volumes. */

@@ -8,6 +8,7 @@ import io.backstay.diagnosis.Site;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.seam.Time;
 import io.backstay.wire.Peer;
 import java.time.Instant;
@@ -35,21 +36,27 @@ public final class HostReports implements HostProbe {
   }
 
   /**
-   * @throws RefusedException {@code not-authorised} unless the sender is an operator or a server on
-   *     the host in question
+   * @throws RefusedException {@code not-authorised} unless the sender may speak for the host
    */
   public void add(Peer sender, HostReport report) throws RefusedException {
-    boolean isOwn =
-        connection.known().stream()
-            .flatMap(view -> view.servers().stream())
-            .filter(server -> server.node().equals(report.node()))
-            .anyMatch(
-                server -> sender.role() == Role.OPERATOR || server.name().equals(sender.name()));
-    if (!isOwn)
+    if (!mayReport(sender, report.node()))
       throw new RefusedException(
           RefusalCode.NOT_AUTHORISED,
           "%s may not report for host %s".formatted(sender.name(), report.node()));
     byHost.put(report.node(), new Received(report, time.nanos()));
+  }
+
+  private boolean mayReport(Peer sender, String node) {
+    List<ServerRecord> there =
+        connection.known().stream()
+            .flatMap(view -> view.servers().stream())
+            .filter(server -> server.node().equals(node))
+            .toList();
+    if (sender.role() == Role.OPERATOR) return !there.isEmpty();
+    // The first host's report shapes most suggested commands. Its supervisor has an operator key.
+    return there.stream().noneMatch(server -> server.role() == Role.CATALOG)
+        && there.stream()
+            .anyMatch(server -> server.name().equals(sender.name()) && server.speaksForHost(there));
   }
 
   @Override

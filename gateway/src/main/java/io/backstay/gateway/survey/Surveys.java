@@ -41,6 +41,7 @@ public final class Surveys implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Surveys.class);
 
   private final GroupClient client;
+  private final GroupClient withoutReports;
   private final Supplier<Optional<CatalogView>> catalog;
   private final Time time;
   private final Gate wanted;
@@ -54,9 +55,16 @@ public final class Surveys implements AutoCloseable {
    */
   public record Result(StatusReport report, Overview overview, long nanos) {}
 
+  /**
+   * @param withoutReports like {@code client}, but without the reports of the hosts
+   */
   public Surveys(
-      GroupClient client, Supplier<Optional<CatalogView>> catalog, MeterRegistry metrics) {
+      GroupClient client,
+      GroupClient withoutReports,
+      Supplier<Optional<CatalogView>> catalog,
+      MeterRegistry metrics) {
     this.client = client;
+    this.withoutReports = withoutReports;
     this.catalog = catalog;
     this.time = client.connection().time();
     this.wanted = time.gate();
@@ -92,18 +100,28 @@ public final class Surveys implements AutoCloseable {
 
   private void survey() throws InterruptedException {
     try {
-      StatusReport report = client.status().report();
-      latest =
-          Optional.of(
-              new Result(
-                  report,
-                  Overview.of(report, catalog.get(), client.probe().reports()),
-                  time.nanos()));
+      latest = Optional.of(take());
       watches.forEach(watch -> watch.news.open());
     } catch (IOException | RuntimeException e) {
       // The last result expires, so viewers see the state as unknown.
       LOG.error("the survey failed", e);
     }
+  }
+
+  /** A malformed report of one host must not blind all viewers. */
+  private Result take() throws IOException, InterruptedException {
+    try {
+      return take(client);
+    } catch (RuntimeException e) {
+      LOG.warn("the survey failed; repeating it without the reports of the hosts", e);
+      return take(withoutReports);
+    }
+  }
+
+  private Result take(GroupClient with) throws IOException, InterruptedException {
+    StatusReport report = with.status().report();
+    return new Result(
+        report, Overview.of(report, catalog.get(), with.probe().reports()), time.nanos());
   }
 
   /** Requests the next survey as early as possible. */
