@@ -7,6 +7,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.host.group.Layout;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.Signed;
 import io.backstay.net.NettyNetwork;
 import io.backstay.seam.Time;
 import io.backstay.server.GroupDialer;
@@ -57,6 +58,9 @@ class StolenGatewayTest {
           "AskAboutPaths",
           "ReportHost");
 
+  /** A genuine signature, so that a command is not refused merely for a forged one. */
+  private Signed record;
+
   @Test
   void aGatewayWithoutAPassCanOnlyLookAndRemovingItShutsItOut(@TempDir Path directory)
       throws Exception {
@@ -73,6 +77,7 @@ class StolenGatewayTest {
                 new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Time.system()));
         Set<String> answered = new TreeSet<>();
         JsonNode servers = group.succeed("server", "list");
+        record = signedRecord(dialer, stolen);
         for (JsonNode server : servers)
           for (Message message : everything())
             try (Channel channel =
@@ -83,11 +88,19 @@ class StolenGatewayTest {
         assertThat(answered).isEqualTo(new TreeSet<>(ANSWERED));
         assertThat(group.succeed("point", "list", "vol0")).hasSize(1);
 
-        group.succeed("server", "remove", "g0", "--yes");
+        group.succeed("server", "remove", "g0");
         for (JsonNode server : servers)
           if (!server.path("name").asText().equals("g0"))
             LiveGroup.await(server + " refuses the key", () -> isShutOut(dialer, server));
       }
+    }
+  }
+
+  private static Signed signedRecord(GroupDialer dialer, ServerConfig stolen) throws Exception {
+    try (Channel channel = dialer.dial("c0", stolen.catalog())) {
+      channel.send(Frame.of(new Message.Request(new Command.ReadCatalog())));
+      Reply reply = ((Message.Answer) channel.receive().message()).reply();
+      return ((Reply.CatalogRecords) reply).protections().getFirst();
     }
   }
 
@@ -117,7 +130,7 @@ class StolenGatewayTest {
   }
 
   /** One of each command, and one of each message that opens a transfer. */
-  private static List<Message> everything() {
+  private List<Message> everything() {
     return Stream.concat(
             cases(Command.class).map(type -> new Message.Request((Command) example(type, ""))),
             cases(Message.class)
@@ -133,7 +146,7 @@ class StolenGatewayTest {
   }
 
   /** A value that passes the checks of the records' constructors. */
-  private static Object example(Class<?> type, String name) {
+  private Object example(Class<?> type, String name) {
     if (type == String.class) return name.equals("path") ? "/etc/shadow" : "vol0";
     if (type == long.class || type == Long.class)
       return name.endsWith("Bytes") ? 1L << 20 : name.matches("offset|from") ? 0L : 1L;
@@ -144,6 +157,7 @@ class StolenGatewayTest {
       return List.of(example(DqliteExchange.Node.class, "path"));
     if (type == List.class) return name.equals("archives") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
+    if (type == Signed.class) return record;
     if (type == Bytes.class) return Bytes.of(new byte[16]);
     if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);
     if (type == Duration.class) return Duration.ofHours(1);
