@@ -39,7 +39,7 @@ const PAGES = {
   refused: { title: 'Download', list: lazy('./download.js', 'Refused') },
 };
 
-const RIGHTS = { see: 'See', run: 'Start runs', files: 'Read files' };
+const RIGHTS = { see: 'View', run: 'Start runs', files: 'Read files' };
 
 takeLink();
 start();
@@ -208,7 +208,7 @@ function menu(route) {
 function holder() {
   const pass = session.pass;
   const isNear = time => Math.abs(millis(time) - now()) <= 12 * HOUR;
-  const end = time => (isNear(time) ? minute(time, time) : date(time));
+  const end = time => (isNear(time) ? minute(time, now()).replace(/ \d{4},/, ',') : date(time));
   return el(
     'div#who.who',
     pass && [

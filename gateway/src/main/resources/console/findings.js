@@ -140,8 +140,8 @@ function findingCard({ level, finding, host }, alike) {
         finding.next && [
           el(
             'p',
-            finding.first ? 'The command' : 'Type',
-            host && [finding.first ? ', to type on ' : ' on ', el('b', host)],
+            finding.needsApproval ? [el('b', 'To accept the loss'), ', type'] : 'Type',
+            host && [' on host ', el('b', host)],
             ':',
           ),
           command(finding.next),
@@ -149,7 +149,7 @@ function findingCard({ level, finding, host }, alike) {
         !finding.first && !finding.next && el('p', 'No command helps. See what was found.'),
         isCuredByBackup(finding) && h(BackUpNow, { volume: finding.volume }),
         finding.needsApproval &&
-          el('p.note', 'This loses data, so it can only be approved in a terminal.'),
+          el('p.note', 'The command asks for confirmation before it loses data.'),
       ),
     ),
   );

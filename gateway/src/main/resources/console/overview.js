@@ -108,7 +108,7 @@ function verdict({ rows, findings, level, time, unprotected }) {
     return hero(
       TONES[level],
       `${list(troubled)} ${verb} attention`,
-      `Everything can still be restored, ${reach}. `,
+      `The backups of all volumes can be restored, ${reach}. `,
       todo,
     );
   }

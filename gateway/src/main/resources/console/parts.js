@@ -46,7 +46,9 @@ export function table(columns, rows) {
       'thead',
       el(
         'tr',
-        columns.map(([heading, classes]) => el('th', { scope: 'col', class: classes }, heading)),
+        columns.map(([heading, classes, title]) =>
+          el('th', { scope: 'col', class: classes, title }, heading),
+        ),
       ),
     ),
     el(

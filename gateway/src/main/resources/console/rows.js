@@ -26,10 +26,10 @@ const COLUMNS = [
   ['Name'],
   ['State'],
   ['Newest point', 'r'],
-  ['Last 48 hours', 'w history'],
+  ['Last 48 hours', 'w history', 'Blue: restorable. Hatched: a gap in the continuous backup'],
   ['Backup', 'w'],
-  ['Copies', 'w'],
-  ['Proven', 'w r'],
+  ['Copies', 'w', 'The archives that store the backups'],
+  ['Proven', 'w r', 'The newest point that was compared with the live source'],
   ['Size', 'x r'],
 ];
 
