@@ -169,6 +169,15 @@ class FileClientTest {
   }
 
   @Test
+  void nothingIsDownloadedFromAFileSystemThatNeededARepair() {
+    send(new Message.FilesFound(List.of(), Optional.of(0), FileEntry.directory("etc"), true));
+    send(END);
+
+    assertThatThrownBy(this::download).hasMessageContaining("the file system is damaged");
+    assertThat(downloaded.size()).isZero();
+  }
+
+  @Test
   void aFileNeverReplacesALinkOrGetsSpecialPermissions() throws Exception {
     found(FileEntry.Kind.DIRECTORY);
     link("same", directory.resolve("victim"));

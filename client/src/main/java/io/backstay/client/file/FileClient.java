@@ -162,7 +162,17 @@ public final class FileClient {
   public void download(FoundPoint point, Optional<Integer> partition, String path, Download to)
       throws RefusedException, IOException, InterruptedException {
     try (Incoming incoming = open(point, Wanted.COPY, partition, path, 0)) {
-      FileEntry entry = incoming.found().entry();
+      Message.FilesFound found = incoming.found();
+      // A repair drops files and replaces lost blocks with zeroes, and a download cannot warn.
+      if (found.repaired())
+        throw new RefusedException(
+            Refusal.of(
+                    RefusalCode.CORRUPT,
+                    "the file system is damaged; 'backstay file get' copies what is left")
+                .found(
+                    "it could only be read after a repair, which may have dropped or changed files")
+                .next("choose another point, or use: backstay file get"));
+      FileEntry entry = found.entry();
       switch (entry.kind()) {
         case FILE -> stream(incoming, new SingleFile(to, name(point, path)));
         case DIRECTORY -> {
