@@ -149,7 +149,7 @@ function PointFiles({ row, volume, parameters }) {
               el(
                 'div.form',
                 el('p.note', 'Choose a file to download it, or to see its earlier versions.'),
-                data?.partition != null && terminal(here, path),
+                data?.partition != null && terminal(here, data.path),
               ),
             ),
       ),
@@ -311,7 +311,7 @@ function File({ here, data, name }) {
           ),
       data && el('h3', 'This file in earlier points'),
       data && h(Versions, { key: here.place.gid, here, path, entry }),
-      terminal(here, path),
+      entry && terminal(here, join(data.path, entry.name)),
     ),
   );
 }
@@ -371,6 +371,7 @@ function Versions({ here, path, entry }) {
   ];
 }
 
+/** The path must come from the gateway's answer: anybody can make a link with any text in it. */
 function terminal({ volume, place }, path) {
   return [
     el('h3', 'The same in a terminal'),

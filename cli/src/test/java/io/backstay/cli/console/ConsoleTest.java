@@ -418,6 +418,10 @@ class ConsoleTest {
       assertThat(file.getFileName().toString()).doesNotContainPattern(HIDDEN);
     }
     assertThat(browser.script("return window.hit")).isNull();
+
+    show("#/files/docs?path=hostile&file=invented");
+    browser.awaitText("#file", "This point does not have the file");
+    assertThat(browser.has("#file .cmd")).as("a link cannot put text into a command").isFalse();
   }
 
   /** Rules W3, W6 and W13. */
