@@ -68,6 +68,11 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
       for (String chatty : new String[] {"io.netty", "io.grpc", "io.temporal"}) {
         context.getLogger(chatty).setLevel(Level.WARN);
       }
+      // These quote each malformed request, so anybody could flood a gateway's log.
+      for (String parser :
+          new String[] {"org.eclipse.jetty.http", "org.eclipse.jetty.util.HostPort"}) {
+        context.getLogger(parser).setLevel(Level.ERROR);
+      }
     }
     if (server || debug) root.addAppender(appender(context, server));
     return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;

@@ -48,6 +48,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionService;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -145,6 +151,48 @@ class GatewayTest {
     assertThat(exchange("g0", early).error()).isEqualTo("403 the link has already been used");
     group.later = Duration.ofSeconds(301);
     assertThat(exchange("g0", late).error()).isEqualTo("403 the link has expired");
+  }
+
+  @Test
+  void duringAnOutageEachGatewayAcceptsALinkOnceButOneSignOutEndsBothTokens() throws Exception {
+    String link = link();
+    group.isCatalogDown = true;
+    String first = exchange("g0", link).json().path("token").asText();
+    String second = exchange("g1", link).json().path("token").asText();
+
+    assertThat(session("g0", second).status()).isEqualTo(200);
+    assertThat(exchange("g1", link).status()).isEqualTo(403);
+    group.isCatalogDown = false;
+    group.send("g0", "DELETE /api/v1/session", "", "Authorization: Bearer " + first);
+    awaitRevoked("g1", second);
+  }
+
+  @Test
+  void strangersWaitInAShortQueueThatSignedInUsersPass() throws Exception {
+    String known = signIn("g0");
+    String unknown = token("*", Right.SEE);
+    CountDownLatch isChecking = new CountDownLatch(1);
+    CompletableFuture<Void> released = new CompletableFuture<>();
+    group.whileChecking =
+        () -> {
+          group.whileChecking = () -> {};
+          isChecking.countDown();
+          released.join();
+        };
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      CompletionService<Got> answers = new ExecutorCompletionService<>(threads);
+      try {
+        answers.submit(() -> session("g0", unknown));
+        isChecking.await();
+        for (int i = 0; i < 64; i++) answers.submit(() -> session("g0", "bkt1.AA.AA.AA"));
+
+        assertThat(answers.take().get().status()).isEqualTo(429);
+        assertThat(session("g0", known).status()).isEqualTo(200);
+      } finally {
+        released.complete(null);
+      }
+    }
+    assertThat(session("g0", unknown).status()).isEqualTo(200);
   }
 
   @Test
@@ -387,6 +435,31 @@ class GatewayTest {
           assertThat(got.body()).doesNotContain(secret);
           assertThat(got.head()).contains("Content-Security-Policy");
         });
+  }
+
+  @Test
+  void requestsWhoseBodyNeverComesLockNobodyOut() throws Exception {
+    String token = token("*", Right.SEE);
+    String head =
+        "POST /api/v1/session HTTP/1.1\r\nHost: localhost\r\n%s\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"
+            .formatted(JSON);
+    List<Socket> waiting = new ArrayList<>();
+    try {
+      for (int i = 0; i < 250; i++) {
+        waiting.add(group.connect("g0"));
+        waiting.getLast().getOutputStream().write(head.getBytes(StandardCharsets.UTF_8));
+        assertThat(waiting.getLast().getInputStream().readNBytes(25)).asString().contains(" 100 ");
+      }
+      assertThat(session("g0", token).status()).isEqualTo(200);
+
+      waiting.getFirst().getOutputStream().write('?');
+      assertThat(waiting.getFirst().getInputStream().readNBytes(12))
+          .as("nobody had to wait until this connection was closed")
+          .asString()
+          .isEqualTo("HTTP/1.1 400");
+    } finally {
+      for (Socket socket : waiting) socket.close();
+    }
   }
 
   @Test

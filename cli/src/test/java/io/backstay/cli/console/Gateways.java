@@ -55,6 +55,9 @@ final class Gateways implements Connection, Servers, AutoCloseable {
   final Set<String> removedOperators = ConcurrentHashMap.newKeySet();
   volatile boolean isCatalogDown;
 
+  /** Runs whenever an operator's signature is checked. */
+  volatile Runnable whileChecking = () -> {};
+
   /** Supplies the volumes, and answers for servers other than the catalog and the gateways. */
   volatile Optional<Servers> others = Optional.empty();
 
@@ -78,7 +81,12 @@ final class Gateways implements Connection, Servers, AutoCloseable {
     this.directory = directory;
     ca = CertificateAuthority.create(directory.resolve("ca"), GROUP, time);
     operator = signer("ann", Role.OPERATOR);
-    Authority authority = ca.authority().withOperators(key -> !removedOperators.contains(key));
+    Authority authority =
+        ca.authority()
+            .withOperators(key -> {
+              whileChecking.run();
+              return !removedOperators.contains(key);
+            });
     catalog =
         new CatalogService(
             GROUP,

@@ -60,6 +60,18 @@ class LogSetupTest {
     assertThat(logged(null)).endsWith(": failed\n").hasLineCount(1);
   }
 
+  @Test
+  void malformedWebRequestsAreNotLogged() {
+    System.setProperty("backstay.log.server", "true");
+    try {
+      new LogSetup().configure(context);
+    } finally {
+      System.clearProperty("backstay.log.server");
+    }
+    assertThat(context.getLogger("org.eclipse.jetty.http.HttpParser").isWarnEnabled()).isFalse();
+    assertThat(context.getLogger("org.eclipse.jetty.util.HostPort").isWarnEnabled()).isFalse();
+  }
+
   /** Rule U10. */
   @Test
   void logLinesCannotBeForged() {

@@ -33,13 +33,19 @@ public final class WebServer implements AutoCloseable {
   /** How long a client may stall an answer, such as a paused download. */
   private static final Duration STALL_MAX = Duration.ofMinutes(1);
 
+  /**
+   * Every connection can block a thread, for example with half a body. With Jetty's default of 200
+   * threads, that many strangers would stop the console.
+   */
+  private static final int THREADS_MAX = 2 * (Connections.IDLE_MAX + Connections.ACTIVE_MAX);
+
   private static final int ACCEPT_QUEUE = 512;
   private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
 
   private final WebAddress address;
   private final Time time;
   private final Connections connections;
-  private final Server server = new Server(new VirtualThreadPool());
+  private final Server server = new Server(new VirtualThreadPool(THREADS_MAX));
   private Optional<Thread> upkeep = Optional.empty();
   private Optional<Thread> renewals = Optional.empty();
 

@@ -46,6 +46,7 @@ public final class Passes implements AutoCloseable {
   private final Connection connection;
   private final Supplier<Optional<CatalogView>> catalog;
   private final Time time;
+  private final Strangers strangers = new Strangers();
 
   /** Signing certificates of operators who have recently made a link, newest first. */
   private final SequencedSet<Bytes> certificates = new LinkedHashSet<>();
@@ -88,10 +89,11 @@ public final class Passes implements AutoCloseable {
    * Exchanges a link for a token. Only the catalog can tell whether another gateway has already
    * done so; while it is unreachable, only the link's time limit applies.
    *
-   * @throws RefusedException {@code not-authorised}
+   * @throws RefusedException {@code not-authorised}, {@code busy}
    */
   public PassText.Token exchange(String text) throws RefusedException, InterruptedException {
-    Holder holder = signerOf(PassText.Link.parse(text));
+    PassText.Link link = PassText.Link.parse(text);
+    Holder holder = strangers.inTurn(() -> signerOf(link));
     Pass pass = holder.pass();
     requireValid(pass);
     if (pass.use() != Pass.Use.LINK) throw pass.refused("this is a token, not a link", "");
@@ -110,7 +112,10 @@ public final class Passes implements AutoCloseable {
     if (refused.equals(Optional.of(RefusalCode.NOT_AUTHORISED)))
       throw pass.refused("the catalog does not accept the pass", "it may have been revoked");
     LOG.info("{} signed in", pass.holder());
-    return new PassText.Token(holder.signed(), Optional.of(receipts.sign(holder.signed())));
+    PassText.Token token =
+        new PassText.Token(holder.signed(), Optional.of(receipts.sign(holder.signed())));
+    strangers.welcome(token);
+    return token;
   }
 
   private Holder signerOf(PassText.Link link) throws RefusedException {
@@ -134,10 +139,14 @@ public final class Passes implements AutoCloseable {
   /**
    * Checks a token's signatures, its expiry and revocation, but not its rights.
    *
-   * @throws RefusedException {@code not-authorised}; {@code unreachable} if this gateway has never
-   *     seen the catalog
+   * @throws RefusedException {@code not-authorised}, {@code busy}; {@code unreachable} if this
+   *     gateway has never seen the catalog
    */
   public Holder verify(PassText.Token token) throws RefusedException {
+    return strangers.check(token, () -> holderOf(token));
+  }
+
+  private Holder holderOf(PassText.Token token) throws RefusedException {
     Pass pass;
     try {
       pass = authority.verifyPass(token.pass());
