@@ -167,4 +167,18 @@ class KnownHostsTest {
     assertThat(about("a1", report("h2", facts)).remedy().task())
         .contains("run 'backstay doctor' on h2");
   }
+
+  @Test
+  void theOverviewNamesAHostThatHasNotReported() throws Exception {
+    List<HostReport> reports = List.of(report("h1", hostFacts(List.of(), List.of())));
+    WithoutArchives servers = new WithoutArchives();
+    StatusReport status =
+        new Survey(new OfGateway(reports), servers, () -> {}, new FixedTime(NOW)).take();
+
+    assertThat(Overview.of(status, Optional.of(servers.catalog()), reports).unknown())
+        .filteredOn(line -> line.contains("supervisor"))
+        .singleElement()
+        .asString()
+        .contains("host h2");
+  }
 }

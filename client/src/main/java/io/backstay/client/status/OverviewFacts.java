@@ -56,12 +56,24 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
             Stream.concat(rows.stream().map(Row::level), findings.stream().map(Advice::level))),
         rows,
         findings,
-        diagnosis.unknown(),
+        Stream.concat(diagnosis.unknown().stream(), silentHosts()).toList(),
         report.servers(),
         report.temporal().state(),
         report.operations(),
         unprotected(byRow.keySet()),
         directory(first()).map(Path::toString));
+  }
+
+  /** Without a report, a stopped supervisor or a damaged key file would go unnoticed. */
+  private Stream<String> silentHosts() {
+    return catalog.servers().stream()
+        .map(ServerRecord::node)
+        .distinct()
+        .sorted()
+        .filter(host -> reports.stream().noneMatch(one -> one.node().equals(host)))
+        .map(
+            "the processes and files on host %s, because its supervisor has not reported; check there with 'backstay doctor'"
+                ::formatted);
   }
 
   private String rowId(Volume volume) {
