@@ -157,9 +157,9 @@ record CatalogState(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> grants,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Loss> loss,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
-      PassRegister passes) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PassRegister> passes) {
     public Snapshot {
-      passes = Objects.requireNonNullElse(passes, PassRegister.EMPTY);
+
       // Snapshots of format version 1 do not have this field.
       ended = ended == null ? Map.of() : ended;
       paths = paths == null ? List.of() : paths;
@@ -375,7 +375,7 @@ record CatalogState(
         grants.values().stream().map(Granted::signed).toList(),
         Optional.of(loss).filter(some -> !some.equals(Loss.NONE)),
         List.copyOf(schedules.values()),
-        passes);
+        Optional.of(passes).filter(some -> !some.equals(PassRegister.EMPTY)));
   }
 
   static CatalogState of(Snapshot snapshot, long revision) throws MalformedFrameException {
@@ -412,7 +412,7 @@ record CatalogState(
         grants,
         snapshot.loss().orElse(Loss.NONE),
         schedules,
-        snapshot.passes(),
+        snapshot.passes().orElse(PassRegister.EMPTY),
         new Sizes(recordBytes, Sizes.of(snapshot.reservations())));
   }
 }

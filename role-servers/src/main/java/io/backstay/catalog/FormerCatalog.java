@@ -74,7 +74,7 @@ final class FormerCatalog {
                 List.of(),
                 Optional.of(new CatalogState.Loss(above, time.now())),
                 records.schedules(),
-                new PassRegister(List.of(), records.revocations())),
+                records.revocations().map(revoked -> new PassRegister(List.of(), revoked))),
             above));
   }
 }

@@ -5,6 +5,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Revocations;
 import io.backstay.model.Signed;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
@@ -267,7 +268,7 @@ final class KnownCatalog {
         signed,
         given.reservations(),
         given.paths(),
-        given.revocations(),
+        given.revocations().orElse(Revocations.NONE),
         false);
   }
 

@@ -452,7 +452,7 @@ class CatalogRulesTest {
             null,
             Optional.empty(),
             null,
-            PassRegister.EMPTY);
+            Optional.empty());
     CatalogState state =
         after(
             CatalogState.of(snapshot, 1),

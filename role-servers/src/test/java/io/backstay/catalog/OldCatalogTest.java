@@ -59,7 +59,7 @@ class OldCatalogTest {
             null,
             Optional.empty(),
             null,
-            PassRegister.EMPTY);
+            Optional.empty());
     CatalogState full = CatalogState.of(snapshot, 1);
     assertThat(
             Catalogs.decide(full, Catalogs.reserve("new", OperationKind.ADD_VOLUME, "r")).reply())

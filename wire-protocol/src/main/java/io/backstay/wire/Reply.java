@@ -485,7 +485,7 @@ public sealed interface Reply {
    * @param schedules included so that a new catalog can start from a copy
    * @param paths the path permissions of the volumes (rule U2)
    * @param proof the mark, signed by the catalog, so that servers can present it later (rule U9)
-   * @param revocations the console passes that were ended early (rule W2)
+   * @param revocations the console passes that were ended early (rule W2); empty if none
    */
   record CatalogRecords(
       CatalogMark mark,
@@ -497,10 +497,10 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
-      Revocations revocations)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Revocations> revocations)
       implements Reply {
     public CatalogRecords {
-      revocations = Objects.requireNonNullElse(revocations, Revocations.NONE);
+
       paths = paths == null ? List.of() : List.copyOf(paths);
       schedules = schedules == null ? List.of() : List.copyOf(schedules);
       serverVersions = serverVersions == null ? Map.of() : Map.copyOf(serverVersions);
@@ -546,7 +546,7 @@ public sealed interface Reply {
           schedules,
           paths,
           Optional.empty(),
-          revocations);
+          Optional.of(revocations).filter(some -> !some.equals(Revocations.NONE)));
     }
 
     /** A hash of all volumes' records and paths, for comparing two states of the catalog. */

@@ -11,6 +11,7 @@ import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.gateway.Gateway;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Revocations;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
@@ -225,7 +226,7 @@ final class Gateways implements Connection, Servers, AutoCloseable {
             Map.of(),
             others.isPresent() ? others.get().catalog().reservations() : List.of(),
             List.of(),
-            copy.revocations(),
+            copy.revocations().orElse(Revocations.NONE),
             isCatalogDown);
       }
     };

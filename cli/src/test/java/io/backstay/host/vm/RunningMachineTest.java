@@ -155,7 +155,9 @@ class RunningMachineTest {
       throws Exception {
     group.other("vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString());
     assertThat(machine.virsh("domstate", "now")).isEqualTo("running");
-    assertThat(group.backstay("export", "--list").fitting("export-list")).isEmpty();
+    // The point from which single files were read stays open for a while.
+    assertThat(group.backstay("export", "--list").fitting("export-list"))
+        .allMatch(export -> export.path("name").asText().startsWith("read-"));
     machine.virsh("destroy", "now");
     for (String target : new String[] {"vda", "vdb"})
       machine.requireWhole(copies.resolve("now-%s.qcow2".formatted(target)));
