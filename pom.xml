@@ -37,6 +37,8 @@
     <!-- Which tests run: "fixed", "all", or the number of a share. See io.backstay.twin.Selection. -->
     <backstay.tests>fixed</backstay.tests>
     <backstay.long>false</backstay.long>
+    <!-- A test without a timeout of its own fails after this long, with a thread dump, so that a hang names its cause. -->
+    <backstay.test.timeout>20m</backstay.test.timeout>
     <!-- Of the process that runs a module's tests: most of what tests do they do too seldom for the second compiler to pay. -->
     <backstay.test.compilers>-XX:TieredStopAtLevel=1</backstay.test.compilers>
     <!-- Test classes of a module run in so many JVMs at once. -->
@@ -462,6 +464,8 @@
               <backstay.tests>${backstay.tests}</backstay.tests>
               <backstay.long>${backstay.long}</backstay.long>
               <backstay.root>${maven.multiModuleProjectDirectory}</backstay.root>
+              <junit.jupiter.execution.timeout.default>${backstay.test.timeout}</junit.jupiter.execution.timeout.default>
+              <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
               <java.awt.headless>true</java.awt.headless>
             </systemPropertyVariables>
           </configuration>

@@ -8,8 +8,6 @@ mapfile -t aged_volumes < <(seq -f 'old%g' "$volumes")
 # The generator and the model are test code.
 aged() { (run_from cli test io.backstay.proof.Age "$@"); }
 
-a0() { bs status | jq -r ".servers[] | select(.name == \"a0\") | .$1"; }
-
 heap_of_a0() { heaps | grep ' a0:'; }
 
 # restored VOLUME GID ROUND [OPTION...]: restores a point, and compares it with the model after that round.
@@ -41,6 +39,24 @@ questions() {
   (settle() { :; } && race "$1")
 }
 
+# up_aged [OPTION...]: creates a group with a generated history. Sets `last` to its last gid, and `started` to the archive's pid.
+up_aged() {
+  bs up "$@" >/dev/null
+  add_aged
+  bs down --yes >/dev/null
+  say "generating $points points for each of ${#aged_volumes[@]} volumes"
+  last=$(aged generate "$work/group" "$size" "$points" "${aged_volumes[@]}")
+  bs up >/dev/null
+  started=$(pid_of a0)
+  awaited "first start: list the points" "$launcher status $at -o json | jq -e 'all(.volumes[]; .newestRestorable)'"
+  awaited "first start: index and hash backup" \
+    "$launcher status $at -o json | jq -e 'all(.volumes[]; .protection == \"CONTINUOUS\")'"
+  [[ $(pid_of a0) == "$started" ]] || die 1 "the archive was restarted: see its log"
+  # The group works in the background for some more minutes. The measurements wait for the index.
+  awaited "first start: the rest of the index" \
+    "[[ -z \$(find $work/group/servers/a0/archive -path '*/index/*' -newermt '-10 seconds' -print -quit) ]]"
+}
+
 # A history from the generator, without an index, as an earlier release would have left it.
 age() {
   local volume=${aged_volumes[0]} last gid files started round
@@ -54,25 +70,12 @@ age() {
   bs down --yes >/dev/null
   rm -rf "$work/group"
 
-  bs up >/dev/null
-  add_aged
-  bs down --yes >/dev/null
-  say "generating $points points for each of ${#aged_volumes[@]} volumes"
-  last=$(aged generate "$work/group" "$size" "$points" "${aged_volumes[@]}")
   files=$work/group/servers/a0/archive/volumes/$volume
-  bs up >/dev/null
-  started=$(a0 pid)
-  awaited "first start: list the points" "$launcher status $at -o json | jq -e 'all(.volumes[]; .newestRestorable)'"
-  awaited "first start: index and hash backup" \
-    "$launcher status $at -o json | jq -e 'all(.volumes[]; .protection == \"CONTINUOUS\")'"
-  [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
-  # The group works in the background for some more minutes. The measurements wait for the index.
-  awaited "first start: the rest of the index" "[[ -z \$(find $files/../*/diffs/index -newermt '-10 seconds' -print -quit) ]]"
-
+  up_aged
   settle
   kill -9 "$started"
   awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at" 0
-  started=$(a0 pid)
+  started=$(pid_of a0)
   questions "with $points points"
   for gid in $((last / 8)) $((last / 2)) $((last - 1)); do
     settle
@@ -96,7 +99,34 @@ age() {
   bs retain set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
   timed_shell "retention removes the oldest day" "$launcher retain $volume $at"
   restored "$volume" "$last" "$last"
-  [[ $(a0 pid) == "$started" ]] || die 1 "the archive was restarted: see its log"
+  [[ $(pid_of a0) == "$started" ]] || die 1 "the archive was restarted: see its log"
+  peaks
+}
+
+# The same history in a 4+2 pool: its space and inodes, and the archive's start, memory, rebuild and retention.
+age_pool() {
+  local volume=${aged_volumes[0]} last started
+  up_aged --test --disks "$(pool_disks)"
+  echo "stored: $(bs volume show "$volume" | jq '[.. | .storedBytes? | numbers] | max / 1048576 | floor') MiB for each volume"
+  echo "the pool's disks: $(du -sm "$work/disks" | cut -f 1) MiB in $(du -s --inodes "$work/disks" | cut -f 1) inodes"
+
+  settle
+  kill -9 "$started"
+  awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at" 0
+  started=$(pid_of a0)
+  settle
+  restored "$volume" "$last" "$last"
+  replace_disk a0
+  timed "scrub" verify --full
+  sleep 65 # An idle archive empties its caches.
+  heap_of_a0
+  bs retain set "$volume" --keep-within $(((points - points / 7) * 5))s >/dev/null
+  timed_shell "retention removes the oldest seventh" "$launcher retain $volume $at"
+  rm -r "$(pool_disk 1)" "$(pool_disk 2)"
+  until [[ $(pool_state a0) == restore[-_]only ]]; do sleep 1; done
+  say "two disks are missing now"
+  restored "$volume" "$last" "$last"
+  [[ $(pid_of a0) == "$started" ]] || die 1 "the archive was restarted: see its log"
   peaks
 }
 

@@ -12,8 +12,10 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   continuous   what continuous backup costs clients, and how far behind an archive is
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
   console      the first screen with --volumes in Chromium, also while an archive hangs; memory with 50 viewers
+  pool         an archive with a 4+2 pool beside a plain one: backup, restore, rebuild, apply and scrub
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   age          --volumes (1) with a generated history of --points (a week), with 96 MiB of heap
+  age-pool     the same history in a 4+2 pool: space, inodes, start, memory, rebuild and retention
   age-real     the same number of points through real servers, with replication and retention; takes an hour
   endurance    a logged volume under random writes for --seconds, such as 600
 
@@ -25,6 +27,8 @@ EOF
 
 # A command in the group of the benchmark.
 bs() { "$launcher" "$@" --dir "$work/group" -o json; }
+
+pid_of() { bs status | jq --arg name "$1" '.servers[] | select(.name == $name).pid'; }
 
 # Nothing waits to be written, and sources are read from the disk.
 settle() {
@@ -355,7 +359,7 @@ run_bench() {
   points=120960
   case $what in
     thin) size=8T ;;
-    age | age-real) size=1G volumes=1 ;;
+    age | age-pool | age-real) size=1G volumes=1 ;;
   esac
   while (($#)); do
     case $1 in
@@ -375,7 +379,7 @@ run_bench() {
   done
   ((${#missing[@]} == 0)) || die 1 "missing programs: ${missing[*]}"
   mkdir -p "$work"
-  trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
+  trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,disks,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
   case $what in
     full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
     console)
@@ -383,7 +387,14 @@ run_bench() {
       source "$root/deployment/bench-console.sh"
       console
       ;;
-    age | age-real)
+    pool)
+      # shellcheck source=deployment/bench-pool.sh
+      source "$root/deployment/bench-pool.sh"
+      pool
+      ;;
+    age | age-pool | age-real)
+      # shellcheck source=deployment/bench-pool.sh
+      source "$root/deployment/bench-pool.sh"
       # shellcheck source=deployment/bench-age.sh
       source "$root/deployment/bench-age.sh"
       "${what/-/_}"

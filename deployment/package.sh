@@ -55,7 +55,8 @@ Maintainer: The Backstay authors <backstay@localhost>
 Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$stage" | cut -f1)
-Depends: bash, libc6, passwd, util-linux
+Depends: bash, libc6, libisal2, passwd, util-linux
+Recommends: fuse3, nbdfuse, nbdkit, smartmontools
 Suggests: nbd-client, e2fsprogs
 Description: continuous backup and disaster recovery of block volumes
  Brings its own Java and its own Temporal server. To start: backstay up

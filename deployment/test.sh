@@ -12,6 +12,7 @@ find_missing_tools() {
   while read -r tool package; do
     [[ -z $tool || $tool == \#* ]] && continue
     PATH=$PATH:/usr/sbin:/sbin type -P "$tool" >/dev/null && continue
+    [[ $tool == lib*.so.* && $(/sbin/ldconfig -p 2>/dev/null) == *"$tool "* ]] && continue
     missing_tools+=("$tool")
     [[ " ${missing_packages[*]-} " == *" $package "* ]] || missing_packages+=("$package")
   done <"$tools_file"
@@ -123,12 +124,12 @@ share_of_commit() {
 }
 
 run_tests() {
-  local tests=all long=false what log=$app_root/test.log code=0 again="./backstay test${*:+ $*}"
+  local tests=all long=false timeout=20m what log=$app_root/test.log code=0 again="./backstay test${*:+ $*}"
   case $#:${1:-} in
     0:) tests=fixed what="the fixed set of tests" ;;
     1:--quick) run_quick_tests || exit 1; return ;;
     1:--all) what="all tests" ;;
-    1:--long) long=true what="all tests and the long campaigns" ;;
+    1:--long) long=true timeout=24h what="all tests and the long campaigns" ;;
     [12]:--share)
       tests=${2-$(share_of_commit)}
       if [[ ! $tests =~ ^[1-9][0-9]?$ ]] || ((tests > shares)); then die 2 "--share takes a number from 1 to $shares, not '$tests'"; fi
@@ -148,7 +149,7 @@ run_tests() {
   [[ ${1:-} == --share ]] || check_format "$log" || code=1
   say "running $what (log: $log); to run the same again: $again"
   # backstay.launcher: servers of a test start from what was built above, with its caches, and not from class files.
-  run_maven "$log" -Dbackstay.tests="$tests" -Dbackstay.long=$long \
+  run_maven "$log" -Dbackstay.tests="$tests" -Dbackstay.long=$long -Dbackstay.test.timeout=$timeout \
     -Dbackstay.launcher="$launcher" -Dbackstay.home="$java_home" verify || code=1
   ((code == 0)) || die 1 "failed; to run the same tests again: $again"
 }

@@ -16,6 +16,11 @@ tests:
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="daily"}', values: 80000+60x90}
       - {series: 'backstay_volume_stored_bytes{group="g",server="a0",volume="deleted~1f"}', values: 9x90}
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="aside~2a"}', values: 900000x90}
+      # A healthy pool that still lists a replaced disk
+      - {series: 'backstay_pool_state{server="a0",state="healthy"}', values: 1x90}
+      - {series: 'backstay_pool_state{server="a0",state="degraded"}', values: 0x90}
+      - {series: 'backstay_pool_disk_state{server="a0",disk="/d1",state="failed"}', values: 1x90}
+      - {series: 'backstay_pool_lost_files{server="a0"}', values: 0x90}
       # A busy log that is being sent
       - {series: 'backstay_log_time_to_full_seconds{group="g",server="s0",volume="db"}', values: 600x90}
       - {series: 'backstay_wlog_lag_seconds{group="g",server="s0",volume="db"}', values: 3x90}
@@ -45,6 +50,26 @@ tests:
           - {labels: '{alertname="BackstayContinuousBackupLate"}', value: 1}
           - {labels: '{alertname="BackstayContinuousBackupStopped"}', value: 1}
 
+  - name: each problem of a pool has its alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backstay",instance="a0"}', values: 1x30}
+      - {series: 'backstay_pool_state{server="a0",state="degraded"}', values: 1x30}
+      - {series: 'backstay_pool_state{server="a1",state="restore_only"}', values: 1x30}
+      - {series: 'backstay_pool_state{server="a2",state="unavailable"}', values: 1x30}
+      - {series: 'backstay_pool_disk_state{server="a0",disk="/d1",state="missing"}', values: 1x30}
+      - {series: 'backstay_pool_disk_state{server="a0",disk="/d2",state="suspect"}', values: 1x30}
+      - {series: 'backstay_pool_lost_files{server="a0"}', values: 3x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="BackstayPoolDegraded"}', value: 1}
+          - {labels: '{alertname="BackstayPoolRestoreOnly"}', value: 1}
+          - {labels: '{alertname="BackstayPoolUnavailable"}', value: 1}
+          - {labels: '{alertname="BackstayPoolDiskInTrouble"}', value: 2}
+          - {labels: '{alertname="BackstayPoolFilesLost"}', value: 1}
+
   - name: every other rule fires on its symptom
     interval: 1m
     input_series:
@@ -52,6 +77,9 @@ tests:
       - {series: 'backstay_restorable_age_seconds{group="g",volume="missed"}', values: 200000x90}
       - {series: 'backstay_volume_stored_bytes{group="g",volume="none"}', values: 0x90}
       - {series: 'backstay_schedule_late_seconds{group="g",volume="late",schedule="nightly"}', values: 60x90}
+      - {series: 'backstay_scrub_age_seconds{group="g",server="a0",volume="db"}', values: 1300000x90}
+      - {series: 'backstay_scrub_damaged{group="g",server="a0",volume="db"}', values: 1x90}
+      - {series: 'backstay_repair_volumes{group="g",state="no-target"}', values: 2x90}
       - {series: 'backstay_log_given_up{group="g",volume="db"}', values: 1x90}
       - {series: 'backstay_log_time_to_full_seconds{group="g",volume="db"}', values: 600x90}
       - {series: 'backstay_wlog_lag_seconds{group="g",volume="db"}', values: 0+60x90}
@@ -76,6 +104,9 @@ tests:
           - {labels: '{alertname="BackstayBackupMissed"}', value: 1}
           - {labels: '{alertname="BackstayNoRestorePoint"}', value: 1}
           - {labels: '{alertname="BackstayScheduleLate"}', value: 1}
+          - {labels: '{alertname="BackstayScrubOverdue"}', value: 1}
+          - {labels: '{alertname="BackstayDataDamaged"}', value: 1}
+          - {labels: '{alertname="BackstayNewCopiesWait"}', value: 1}
           - {labels: '{alertname="BackstayLogDiscarded"}', value: 1}
           - {labels: '{alertname="BackstayLogFillingUp"}', value: 1}
           - {labels: '{alertname="BackstayLogNotAccepted"}', value: 1}

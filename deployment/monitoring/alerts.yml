@@ -62,6 +62,30 @@ groups:
           summary: 'The schedule {{ $labels.schedule }} is {{ $value | humanizeDuration }} late for {{ $labels.volume }}'
           description: 'Run: backstay schedule list'
 
+      - alert: BackstayScrubOverdue
+        expr: max by (group, server) (backstay_scrub_age_seconds) > 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.server }} has not read some of its data for {{ $value | humanizeDuration }}'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayDataDamaged
+        expr: backstay_scrub_damaged == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'Restore points of {{ $labels.volume }} on {{ $labels.server }} are damaged'
+          description: 'To see which, run: backstay doctor'
+
+      - alert: BackstayNewCopiesWait
+        expr: max by (group, state) (backstay_repair_volumes{state=~"most-away|no-source|no-target|failed"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An archive is down, and {{ $value }} volumes get no new copy ({{ $labels.state }})'
+          description: 'Run: backstay repair status'
+
       - alert: BackstayLogDiscarded
         expr: backstay_log_given_up == 1
         for: 10m
@@ -105,6 +129,48 @@ groups:
         annotations:
           summary: 'Requests to {{ $labels.volume }} are failing on {{ $labels.server }}'
           description: 'Check the disks of that host, and run: backstay doctor'
+
+  - name: backstay-pools
+    rules:
+      - alert: BackstayPoolDegraded
+        expr: backstay_pool_state{state="degraded"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The pool of {{ $labels.server }} lacks disks or shards'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayPoolRestoreOnly
+        expr: backstay_pool_state{state="restore_only"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The pool of {{ $labels.server }} has no redundancy left, so backups wait'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayPoolUnavailable
+        expr: backstay_pool_state{state="unavailable"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Too many disks of {{ $labels.server }} are missing. Bring them back'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayPoolDiskInTrouble
+        expr: backstay_pool_disk_state{state=~"missing|suspect"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk {{ $labels.disk }} of {{ $labels.server }} is {{ $labels.state }}'
+          description: 'Run: backstay doctor'
+
+      - alert: BackstayPoolFilesLost
+        expr: backstay_pool_lost_files > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} files of {{ $labels.server }} have too few shards'
+          description: 'Run: backstay doctor'
 
   - name: backstay-servers
     rules:

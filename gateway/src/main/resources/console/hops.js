@@ -3,7 +3,7 @@
 import { now } from './api.js';
 import { el, joined } from './dom.js';
 import { stateWord } from './findings.js';
-import { SECOND, bytes, count, duration, minute, moment } from './format.js';
+import { SECOND, bytes, count, duration, millis, minute, moment } from './format.js';
 import { isStale, live } from './live.js';
 import { TONES, card, state } from './parts.js';
 import { findRow, isLost } from './rows.js';
@@ -128,6 +128,7 @@ function archive(copy, volume) {
       : state('bad', 'No restore point'),
     joined([
       copy.storedBytes != null && `${bytes(copy.storedBytes)} stored`,
+      copy.unreadSince && `all read within ${duration(now() - millis(copy.unreadSince))}`,
       copy.behindDiffs > 0 && `${count(copy.behindDiffs, 'diff')} behind`,
     ]),
     copy.chain?.missing,

@@ -6,6 +6,7 @@ import { firstFindings } from './findings.js';
 import { capital, count, minute, names } from './format.js';
 import { isStale, live } from './live.js';
 import { TONES, ago, card, diskUse, hero, sentence, state, table } from './parts.js';
+import { poolCard } from './pool.js';
 
 /** As in StatusReport: with fewer days left, the renewal must have failed. */
 const CERTIFICATE_DAYS_MIN = 90;
@@ -31,6 +32,7 @@ export function Hosts() {
   return [
     verdict(hosts, servers, ofServers),
     firstFindings(ofServers, FINDINGS_MAX),
+    servers.filter(server => server.pool).map(poolCard),
     card(
       'hosts',
       'Hosts',

@@ -40,6 +40,7 @@ const TYPES = {
   Retain: 'Apply the retention of',
   Snapshot: 'Snapshot of',
   VerifySource: 'Verify the source of',
+  VerifyAll: 'Scrub',
   VerifyRestore: 'Verify',
 };
 

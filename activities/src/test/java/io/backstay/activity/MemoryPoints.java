@@ -6,6 +6,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RestoreDrill;
 import io.backstay.model.RestoreInPlace;
+import io.backstay.model.Scrub;
 import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -55,6 +56,7 @@ final class MemoryPoints {
   WorkResult checked(Work.Checking work, String volume, long bytes) {
     return switch (work) {
       case Heal heal -> new WorkResult.Healed(heal.from(), 1, bytes, 1.5);
+      case Scrub _ -> new WorkResult.Scrubbed(bytes, 0, 0, List.of(), false);
       case RestoreDrill drill -> new WorkResult.Drilled(drill.gid(), "n0", "test", 5, bytes, 1.5);
       case VerifySource _ -> verified(volume, bytes);
     };

@@ -2,9 +2,11 @@ package io.backstay.activity;
 
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
+import io.backstay.model.PoolWork;
 import io.backstay.model.Waiting;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.wire.*;
 import java.io.IOException;
 import java.time.Duration;
@@ -42,6 +44,7 @@ final class MemoryServer {
   final Map<String, Reply.SpoolFacts> spools = new HashMap<>();
   final Map<String, Reply.ChainFacts> chains = new HashMap<>();
   final Map<String, String> damages = new HashMap<>();
+  final Map<String, Long> storedBytes = new HashMap<>();
   final Map<String, Reply.RetentionFacts> retentions = new HashMap<>();
   final Set<String> written = new TreeSet<>();
   boolean stuck;
@@ -104,6 +107,21 @@ final class MemoryServer {
       case Command.ListExports list -> exports.list(list);
       case DqliteCommand dqlite -> answer(dqlite);
       case Command.Kick _ -> new Reply.Done();
+      case Command.Describe _ ->
+          new Reply.ServerFacts(
+              record.name(),
+              record.role(),
+              record.node(),
+              "g",
+              1,
+              Instant.EPOCH,
+              "test",
+              Instant.EPOCH,
+              Optional.of(Brief.diskFacts(1L << 39, 1L << 40, Optional.empty())),
+              Optional.empty(),
+              List.of(),
+              null,
+              Optional.empty());
       case Command.ListVolumes list ->
           new Reply.Volumes(facts().stream().filter(one -> list.includes(one.volume())).toList());
       case Command.TakeHold hold -> {
@@ -196,6 +214,8 @@ final class MemoryServer {
           requireGrant(restore.grant());
         }
       }
+      case PoolWork.ChangeDisk change -> requireGrant(change.grant());
+      case PoolWork.CheckObjects _ -> {}
       case RestoreInPlace restore -> requireGrant(restore.grant());
       case Work.Verify verify -> points.find(start.volume(), verify.gid());
       case Work.SetRetention set -> requireGrant(set.grant());
@@ -287,7 +307,7 @@ final class MemoryServer {
         operation.end(new WorkResult.VolumeCleared(destroyed, destroyed * total));
       }
       case Work.Snapshot snapshot -> {
-        Cut cut = group.server(volumes.get(volume).primary()).sendSnapshot(snapshot, operation);
+        Cut cut = group.receiver(volumes.get(volume)).sendSnapshot(snapshot, operation);
         operation.end(new WorkResult.SnapshotMade(cut));
       }
       case Work.Apply apply -> {
@@ -311,6 +331,9 @@ final class MemoryServer {
       case RestoreInPlace restore -> operation.end(MemoryPoints.inPlace(restore, total));
       case Work.Verify verify -> operation.end(new WorkResult.Verified(verify.gid(), total, 1.5));
       case Work.Checking checking -> operation.end(points.checked(checking, volume, total));
+      case PoolWork.ChangeDisk _ ->
+          operation.end(new WorkResult.DiskChanged(true, "", 2, true, 0, 0));
+      case PoolWork.CheckObjects _ -> operation.end(WorkResult.ObjectsChecked.NOTHING);
       case Work.SetRetention _ -> operation.end(new WorkResult.RetentionSet());
       case Work.Retain _ -> operation.end(new WorkResult.Retained(1, 1, 1.5));
       case Work.Replicate replicate -> {
@@ -423,11 +446,12 @@ final class MemoryServer {
                     new Reply.ArchiveFacts(
                         points.of(volume.volume()).stream().reduce((_, last) -> last),
                         Optional.ofNullable(chains.get(volume.volume())),
-                        Optional.empty(),
+                        Optional.ofNullable(storedBytes.get(volume.volume())),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),
-                        retentions.getOrDefault(volume.volume(), Reply.RetentionFacts.NONE)))))
+                        retentions.getOrDefault(volume.volume(), Reply.RetentionFacts.NONE),
+                        Optional.empty()))))
         .toList();
   }
 

@@ -189,6 +189,11 @@ public final class MemoryServers implements Servers {
     server("a0").damages.put(volume, found);
   }
 
+  /** The disk space that the volume takes at a0. */
+  public synchronized void store(String volume, long bytes) {
+    server("a0").storedBytes.put(volume, bytes);
+  }
+
   /** The automatic schedule of a0 applies the volume's policy from this time on. */
   public synchronized void retainFrom(String volume, Instant from) {
     var facts = new Reply.RetentionFacts(Optional.empty(), Optional.of(from), Optional.empty());
@@ -295,6 +300,16 @@ public final class MemoryServers implements Servers {
   public synchronized void findSource(String volume) {
     server("s0").volumes.put(volume, catalog.record(volume));
     server("s0").devices.put(DEVICE, DEVICE_BYTES);
+  }
+
+  /** The archive that gets a volume's next point: the primary, unless only another one is up. */
+  synchronized MemoryServer receiver(ProtectionRecord record) {
+    if (!down.contains(record.primary())) return server(record.primary());
+    return server(
+        record.archives().stream()
+            .filter(one -> !down.contains(one))
+            .findFirst()
+            .orElse(record.primary()));
   }
 
   public synchronized void stop(String server) {
@@ -422,9 +437,11 @@ public final class MemoryServers implements Servers {
     int call = numbered();
     // Outside the lock, because a test's hook may be slow.
     before().at(call, server, command);
-    Reply reply = answered(server, command);
-    after().at(call, server, command);
-    return reply;
+    try {
+      return answered(server, command);
+    } finally {
+      after().at(call, server, command); // also if the server is down
+    }
   }
 
   private synchronized int numbered() {

@@ -3,16 +3,16 @@ package io.backstay.activity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Gate;
+import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.twin.OtherGate;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
-import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
 /** Plans query servers that may be unreachable (rule R9). */
@@ -38,46 +38,10 @@ class ServerCallsTest {
 
   /** Shortens every wait of the call to a quarter. */
   private static final Time IMPATIENT =
-      new Time() {
+      new OtherTime(Time.system()) {
         @Override
         public Gate gate() {
-          Gate gate = Time.system().gate();
-          return new Gate() {
-            @Override
-            public void open() {
-              gate.open();
-            }
-
-            @Override
-            public boolean await(Duration atMost) throws InterruptedException {
-              return gate.await(atMost.dividedBy(4));
-            }
-          };
-        }
-
-        @Override
-        public Thread fork(String name, Runnable body) {
-          return Time.system().fork(name, body);
-        }
-
-        @Override
-        public long nanos() {
-          return Time.system().nanos();
-        }
-
-        @Override
-        public Instant now() {
-          return Time.system().now();
-        }
-
-        @Override
-        public void sleep(Duration duration) throws InterruptedException {
-          Time.system().sleep(duration);
-        }
-
-        @Override
-        public RandomGenerator random() {
-          return Time.system().random();
+          return new OtherGate(time.gate(), atMost -> atMost.dividedBy(4));
         }
       };
 

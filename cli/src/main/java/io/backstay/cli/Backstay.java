@@ -21,6 +21,7 @@ import io.backstay.cli.convert.MergeWdiffCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
 import io.backstay.cli.doctor.RecoverCommands;
+import io.backstay.cli.doctor.RepairCommands;
 import io.backstay.cli.drill.DrillCommand;
 import io.backstay.cli.drill.TestCommands;
 import io.backstay.cli.file.FileCommands;
@@ -44,6 +45,8 @@ import io.backstay.cli.point.RetainCommand;
 import io.backstay.cli.point.SnapshotCommands;
 import io.backstay.cli.point.SynchronizeCommand;
 import io.backstay.cli.point.VerifyCommand;
+import io.backstay.cli.pool.DiskCommands;
+import io.backstay.cli.pool.ObjectCommands;
 import io.backstay.cli.process.LogSetup;
 import io.backstay.cli.process.ServerCommands;
 import io.backstay.cli.raft.RaftCommands;
@@ -113,8 +116,8 @@ public final class Backstay implements Callable<Integer> {
    * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
-      "up down host join* operator status* console* check* doctor* log* recover* volume* undelete*+ vm* backup+ snapshot+"
-          + " point* restore+ file* export* verify+ heal apply*+ replicate synchronize primary"
+      "up down host join* operator status* console* check* doctor* log* recover* repair* volume* undelete*+ vm* backup+ snapshot+"
+          + " point* restore+ file* export* verify+ heal disk* object* apply*+ replicate synchronize primary"
           + " target retain merge*+ kick* notify kit schedule policy run+ temporal inspect convert"
           + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";
 
@@ -247,6 +250,7 @@ public final class Backstay implements Callable<Integer> {
       case "console" -> ConsoleCommands.of(shell);
       case "log" -> new LogCommand().in(shell);
       case "recover" -> RecoverCommands.of(shell);
+      case "repair" -> RepairCommands.of(shell);
       case "volume" -> VolumeCommands.of(shell);
       case "undelete" -> new UndeleteCommand().in(shell);
       case "vm" -> VmCommands.of(shell);
@@ -258,6 +262,8 @@ public final class Backstay implements Callable<Integer> {
       case "export" -> new ExportCommand().in(shell);
       case "verify" -> new VerifyCommand().in(shell);
       case "heal" -> new HealCommand().in(shell);
+      case "disk" -> DiskCommands.of(shell);
+      case "object" -> ObjectCommands.of(shell);
       case "apply" -> new ApplyCommand().in(shell);
       case "replicate" -> new ReplicateCommand().in(shell);
       case "synchronize" -> new SynchronizeCommand().in(shell);

@@ -3,7 +3,12 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.PoolMeters;
+import io.backstay.model.PoolScheme;
 import io.backstay.wire.Cbor;
+import io.backstay.wire.PoolFacts;
+import io.micrometer.prometheusmetrics.PrometheusConfig;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +17,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -40,7 +46,8 @@ final class MonitoringFiles {
    */
   static void assertExposedBy(String scraped) throws IOException {
     Map<String, Set<String>> exposed = new HashMap<>();
-    for (String line : (scraped + LATE).lines().filter(one -> !one.startsWith("#")).toList())
+    for (String line :
+        (scraped + ofPool() + LATE).lines().filter(one -> !one.startsWith("#")).toList())
       exposed
           .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
           .addAll(find(MATCHER, line).toList());
@@ -56,6 +63,31 @@ final class MonitoringFiles {
         assertThat(labels).as("labels of %s in %s", metric, query).isSubsetOf(exposed.get(metric));
       }
     }
+  }
+
+  /** Only an archive with a pool of disks has these metrics. */
+  private static String ofPool() {
+    PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    registry.config().commonTags("group", "g", "server", "a0");
+    PoolFacts.Disk disk = new PoolFacts.Disk("/d", PoolFacts.DiskState.HEALTHY, 0, 0, 0, 0, "");
+    PoolFacts.Repair repair =
+        new PoolFacts.Repair(
+            true,
+            0,
+            0,
+            0,
+            0,
+            0,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            0,
+            List.of());
+    new PoolMeters(registry)
+        .show(
+            new PoolFacts(
+                PoolScheme.DEFAULT, PoolFacts.State.HEALTHY, "", 2, List.of(disk), repair));
+    return registry.scrape();
   }
 
   /** Each alert rule with its annotations, and each query of the dashboard with its legend. */

@@ -81,6 +81,7 @@ class UpAndDownTest {
   }
 
   @Test
+  @Extra
   @Order(1)
   void upRefusesWithoutATemporalServerAndSaysWhatToDo() throws Exception {
     List<String> command = new ArrayList<>(Launch.asThisProcess().backstay());

@@ -56,7 +56,7 @@ class ModuleTableTest {
           "wire-protocol",
           List.of("com.fasterxml.jackson."),
           "native",
-          List.of("com.sun.jna.", "com.sun.nio.file."),
+          List.of("com.sun.jna.", "com.sun.nio.file.", "com.fasterxml.jackson."),
           "role-servers",
           List.of(
               "io.netty.",

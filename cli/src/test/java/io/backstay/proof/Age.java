@@ -4,11 +4,18 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.device.FileDirectory;
+import io.backstay.device.IsalErasureCode;
+import io.backstay.device.LinuxMounts;
+import io.backstay.device.Tools;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
 import io.backstay.nbd.NbdClient;
+import io.backstay.pool.Pool;
 import io.backstay.seam.Directory;
+import io.backstay.seam.ErasureCode;
+import io.backstay.seam.Mounts;
 import io.backstay.seam.Time;
+import io.backstay.server.ServerConfig;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -71,16 +78,33 @@ public final class Age {
 
   static void generate(Path group, String volume, AgedVolume aged) throws Exception {
     Directory archive = FileDirectory.at(group.resolve("servers/a0/archive"));
-    VolumeStore<ArchiveVolume> store =
-        new VolumeStore<>(archive, ArchiveVolume.class, ArchiveVolume::unknown);
-    store.load();
-    aged.writeTo(store, volume, Time.system());
+    ServerConfig config = ServerConfig.read(new LiveGroup(group).layout().config("a0"));
+    if (config.pool().isEmpty()) writeHistory(archive, volume, aged);
+    else
+      try (Pool pool = openPool(config, archive)) {
+        writeHistory(pool.awaitRoot(), volume, aged);
+      }
     // The storage gets the newest state. A hash backup then connects its log with the history.
     AgedVolume.State state = aged.at(aged.lastGid());
     try (FileChannel out = FileChannel.open(data(group, volume), StandardOpenOption.WRITE)) {
       for (long at = 0; at < aged.sizeBytes(); at += 1 << 20)
         out.write(ByteBuffer.wrap(state.bytes(at, 1 << 20)), at);
     }
+  }
+
+  private static Pool openPool(ServerConfig config, Directory archive) throws Exception {
+    Pool.Settings settings = config.pool().orElseThrow().settings(config.group(), config.name());
+    Mounts mounts = new LinuxMounts(new Tools("")).withStandIns();
+    ErasureCode code = IsalErasureCode.of(settings.scheme());
+    return Pool.start(settings, archive, mounts, code, Time.system(), () -> {});
+  }
+
+  private static void writeHistory(Directory root, String volume, AgedVolume aged)
+      throws Exception {
+    VolumeStore<ArchiveVolume> store =
+        new VolumeStore<>(root, ArchiveVolume.class, ArchiveVolume::unknown);
+    store.load();
+    aged.writeTo(store, volume, Time.system());
   }
 
   static Path data(Path group, String volume) {

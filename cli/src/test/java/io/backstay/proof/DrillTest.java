@@ -31,7 +31,8 @@ class DrillTest {
             "catalog-lost",
             "temporal-lost",
             "metadata-lost",
-            "volume-lost"),
+            "volume-lost",
+            "disks-lost"),
         0)
         .stream();
   }

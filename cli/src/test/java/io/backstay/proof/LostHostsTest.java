@@ -82,7 +82,7 @@ class LostHostsTest {
     hosts.succeed(
         "h1",
         List.of(
-            "apt-get install --yes /backstay.deb",
+            "apt-get install --yes --no-install-recommends /backstay.deb",
             "backstay up --gateways 0 --address h1 --label datacenter=north",
             "backstay volume add vol0 --size 16M",
             "backstay backup full vol0"));
@@ -99,7 +99,7 @@ class LostHostsTest {
     hosts.succeed(
         host,
         List.of(
-            "apt-get install --yes /backstay.deb",
+            "apt-get install --yes --no-install-recommends /backstay.deb",
             "echo %s | backstay join -".formatted(line.strip())));
   }
 
@@ -108,7 +108,7 @@ class LostHostsTest {
         "h1", List.of("backstay operator add alice --to /alice", "tar -C / -cf /keys alice"));
     Files.copy(hosts.at("h1", "/keys"), hosts.at(OPERATORS, "/keys"));
     asOperator(
-        "apt-get install --yes /backstay.deb",
+        "apt-get install --yes --no-install-recommends /backstay.deb",
         "tar -C / -xf /keys",
         "backstay --dir /alice status");
   }

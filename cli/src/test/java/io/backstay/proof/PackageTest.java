@@ -23,7 +23,7 @@ class PackageTest {
               "h1",
               List.of(
                   "if type java; then exit 1; fi",
-                  "apt-get install --yes /backstay.deb",
+                  "apt-get install --yes --no-install-recommends /backstay.deb",
                   "backstay up",
                   "head -c 16M /dev/urandom >/disk.img",
                   "backstay volume add vol0 --kind plain --device /disk.img",

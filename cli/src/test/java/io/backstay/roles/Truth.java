@@ -98,7 +98,7 @@ final class Truth {
           case ADOPT -> isDataThere && isAnswering("s0");
           // A restore waits, too.
           case SEND_AGAIN -> conditions.coming().contains(choice.from().server());
-          case SWITCH_TARGET, RECOVER_CATALOG, REPLACE, BY_HAND -> false;
+          case SWITCH_TARGET, RECOVER_CATALOG, REPLACE, REBUILD, BY_HAND -> false;
         };
     return isRight ? Optional.empty() : Optional.of("%s for %s".formatted(choice, finding));
   }

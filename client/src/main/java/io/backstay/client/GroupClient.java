@@ -9,6 +9,7 @@ import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.schedule.RetentionClient;
 import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.client.server.PoolClient;
 import io.backstay.client.server.ServerClient;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.StatusClient;
@@ -77,6 +78,11 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** Servers and hosts. */
   public ServerClient servers() {
     return new ServerClient(connection);
+  }
+
+  /** The disks and files of archives that have a pool. */
+  public PoolClient pools() {
+    return new PoolClient(connection);
   }
 
   /** Passes for the web console and the HTTP API. */

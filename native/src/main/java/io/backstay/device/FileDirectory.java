@@ -71,6 +71,18 @@ public final class FileDirectory implements Directory {
     return new FileDirectory(absolute, Root.of(absolute));
   }
 
+  /** Opens a directory without creating anything. Empty if it is missing, or is a link. */
+  static Optional<Directory> existing(Path path) throws IOException {
+    try {
+      BasicFileAttributes found =
+          Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+      if (!found.isDirectory()) return Optional.empty();
+      return Optional.of(new FileDirectory(path, new Root(path, found.fileKey())));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
   /**
    * Checks that the path still leads to the same directory.
    *

@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Uses /sys and /proc to find the files and block devices underlying a path, and what is using
@@ -23,7 +24,6 @@ import java.util.Set;
  */
 final class LinuxStacks {
   private static final Path DEVICES = Path.of("/sys/dev/block");
-  private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
   private static final Path SWAPS = Path.of("/proc/swaps");
 
   /** Maximum depth of stacked devices, to detect a cycle. */
@@ -58,6 +58,7 @@ final class LinuxStacks {
       return "block " + numbers.blockDevice();
     }
     bytes.add(numbers.inode());
+    if (LinuxMounts.isInPool(real)) around.add(DeviceStack.POOL);
     for (Path above = real.getParent(); above != null; above = above.getParent())
       around.add(FileNumbers.of(above).inode());
     addDevice(around, around, deviceOfFileSystem(real, numbers), layer);
@@ -76,6 +77,22 @@ final class LinuxStacks {
       addDevice(bytes, around, text(slave.resolve("dev")), layer + 1);
     Optional<Path> file = backingFile(real);
     if (file.isPresent()) addTo(bytes, around, file.get().toRealPath(), layer + 1);
+  }
+
+  /**
+   * The names of the whole disks that a block device is on, such as "sda". A loop device counts as
+   * a disk. Empty if the number is not that of a block device.
+   */
+  static Set<String> disksOf(String device) throws IOException {
+    Set<String> disks = new TreeSet<>();
+    Path sys = DEVICES.resolve(device);
+    if (!Files.exists(sys)) return disks;
+    Path real = sys.toRealPath();
+    if (Files.exists(real.resolve("partition"))) return disksOf(text(real.resolveSibling("dev")));
+    for (Path slave : list(real.resolve("slaves")))
+      disks.addAll(disksOf(text(slave.resolve("dev"))));
+    if (disks.isEmpty()) disks.add(real.getFileName().toString());
+    return disks;
   }
 
   /** A loop device's backing file. Empty if the device is not attached or the file has no name. */
@@ -141,12 +158,10 @@ final class LinuxStacks {
   }
 
   private static Optional<String> mountOf(String device) throws IOException {
-    for (String line : Files.readAllLines(MOUNTS)) {
-      String[] fields = line.split(" ");
-      if (fields[2].equals(device))
-        return Optional.of("mounted at " + fields[4].replace("\\040", " "));
-    }
-    return Optional.empty();
+    return Mount.all().stream()
+        .filter(mount -> mount.device().equals(device))
+        .findFirst()
+        .map(mount -> "mounted at " + mount.point());
   }
 
   /** The device-mapper name if there is one, such as "vg0-data" instead of "dm-3". */

@@ -68,7 +68,8 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
       ArchiveVolume volume, Signed signed, ProtectionRecord record) throws IOException {
     if (!volume.isNew()) return Optional.empty();
     MetadataRebuild.Found found =
-        MetadataRebuild.of(store.directory(record.volume()), signed, record);
+        MetadataRebuild.of(
+            store.directory(record.volume()), store.cache(record.volume()), signed, record);
     for (String left : found.left()) LOG.warn("{}: not used: {}", record.volume(), left);
     if (found.metadata().images().isEmpty()) return Optional.empty();
     LOG.warn(

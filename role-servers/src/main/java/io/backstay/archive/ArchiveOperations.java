@@ -18,6 +18,7 @@ import io.backstay.archive.retention.PointDeletion;
 import io.backstay.archive.retention.RemovalCheck;
 import io.backstay.archive.retention.RetainWork;
 import io.backstay.archive.retention.SetRetentionWork;
+import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.Heal;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
@@ -27,6 +28,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RestoreDrill;
+import io.backstay.model.Scrub;
 import io.backstay.model.VerifySource;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -58,6 +60,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
   private final HeldPointWork<RestoreDrill> drills;
   private final SourceProofWork proofs;
   private final HealWork healings;
+  private final Scrubber scrubber;
   private final ApplyWork applies;
   private final MergeWork merges;
   private final PointDeletion deletions;
@@ -75,7 +78,9 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
       VolumeHistories histories,
       PointImages points,
       EarlierVolumes earlier,
-      DeletedVolumes deleted) {
+      DeletedVolumes deleted,
+      Scrubber scrubber) {
+    this.scrubber = scrubber;
     this.earlier = earlier;
     this.parts = parts;
     this.store = store;
@@ -111,7 +116,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
                         points.of(operation.volume()).upTo(work.gid()).orElseThrow())
                     .drill(operation, image));
     this.proofs = new SourceProofWork(parts, store, histories, points);
-    this.healings = new HealWork(parts, store, histories, points);
+    this.healings = new HealWork(parts, store, histories, points, scrubber);
     ArchiveParts at = new ArchiveParts(parts, store, histories, points);
     this.applies = new ApplyWork(at, admission);
     this.merges = new MergeWork(at, admission);
@@ -135,6 +140,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
       case Work.Verify verify -> new Assigned<>(verifies, verify);
       case RestoreDrill drill -> new Assigned<>(drills, drill);
       case Heal heal -> new Assigned<>(healings, heal);
+      case Scrub scrub -> new Assigned<>(scrubber, scrub);
       case VerifySource verify -> new Assigned<>(proofs, verify);
       case Work.DeletePoint delete -> new Assigned<>(deletions, delete);
       case Work.Apply apply -> new Assigned<>(applies, apply);

@@ -6,12 +6,14 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.intake.DiffIntake;
 import io.backstay.archive.intake.Intakes;
 import io.backstay.archive.intake.SessionAgreement;
+import io.backstay.archive.points.ArchiveParts;
 import io.backstay.archive.points.EarlierVolumes;
 import io.backstay.archive.points.KnownDamage;
 import io.backstay.archive.points.PointImages;
 import io.backstay.archive.points.VolumeHistories;
 import io.backstay.archive.retention.DeletedVolumes;
 import io.backstay.archive.retention.PointDeletion;
+import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -21,6 +23,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.nbd.VolumeDoor;
+import io.backstay.pool.Pool;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.CommandRights;
 import io.backstay.server.DestroyCheck;
@@ -39,6 +42,7 @@ import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.Message;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
+import io.backstay.wire.PoolCommand;
 import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
@@ -67,6 +71,7 @@ public final class ArchiveService implements RoleService {
   private final VolumeHistories histories;
   private final EarlierVolumes earlier;
   private final DeletionInTime deletion;
+  private final Scrubber scrubber;
   private final DiffIntake diffs;
   private final PointImages points;
   private final PointAnswers answers;
@@ -102,7 +107,9 @@ public final class ArchiveService implements RoleService {
 
   private ArchiveService(RoleParts parts, Optional<Way> way) throws IOException {
     this.parts = parts;
-    this.store = new VolumeStore<>(parts.directory(), ArchiveVolume.class, ArchiveVolume::unknown);
+    this.store =
+        new VolumeStore<>(
+            parts.data(), PooledArchive.caches(parts), ArchiveVolume.class, ArchiveVolume::unknown);
     this.rights = new CommandRights(parts.servers(), volume -> store.get(volume).record());
     this.histories = new VolumeHistories(store, parts.time());
     this.targets = new Targets(parts);
@@ -112,8 +119,10 @@ public final class ArchiveService implements RoleService {
     this.intakes = new Intakes(parts, store, histories, points);
     this.answers = new PointAnswers(parts, store, histories, points);
     DeletedVolumes deleted = new DeletedVolumes(parts, store, histories, points);
+    this.scrubber = new Scrubber(new ArchiveParts(parts, store, histories, points));
     this.role =
-        new ArchiveOperations(parts, store, intakes, targets, histories, points, earlier, deleted);
+        new ArchiveOperations(
+            parts, store, intakes, targets, histories, points, earlier, deleted, scrubber);
     this.operations = new Operations<>(parts, store, role, new DestroyCheck(parts.servers()));
     this.deletion = new DeletionInTime(parts, store, deleted, operations);
     this.memories = way.map(Way::memories);
@@ -142,6 +151,13 @@ public final class ArchiveService implements RoleService {
 
   @Override
   public void start() throws IOException {
+    start(Optional.empty());
+  }
+
+  /**
+   * @param pool the pool that holds the volumes, so that the scrub also checks its parity
+   */
+  void start(Optional<Pool> pool) throws IOException {
     if (memories.isPresent())
       KnownClock.continueIn(parts.directory(), memories.get().bootId(), parts.holdClock());
     store.load();
@@ -152,6 +168,7 @@ public final class ArchiveService implements RoleService {
     for (ArchiveVolume volume : store.all()) points.look(volume.volume());
     if (exports.isPresent()) exports.get().start();
     if (files.isPresent()) files.get().start();
+    scrubber.start(pool);
     operations.resume();
     earlier.start();
     deletion.start();
@@ -184,9 +201,11 @@ public final class ArchiveService implements RoleService {
             .description("age of the newest point that was compared with the source")
             .baseUnit("seconds")
             .register(registry);
+    Runnable scrubs = scrubber.measure(registry);
     operations.measure(
         registry,
         () -> {
+          scrubs.run();
           proven.register(provenAges(), true);
           points.register(rows(point -> point.time().getEpochSecond()), true);
           // Computed on each request, because ages keep growing between refreshes.
@@ -246,6 +265,7 @@ public final class ArchiveService implements RoleService {
     files.ifPresent(FileService::stop);
     if (exports.isPresent()) exports.get().stop();
     operations.stop();
+    scrubber.stop();
     for (ArchiveVolume volume : store.all()) intakes.displace(volume.volume());
     histories.stop();
   }
@@ -267,6 +287,8 @@ public final class ArchiveService implements RoleService {
   public Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException {
     rights.require(peer, command);
+    if (PoolCommands.concern(command))
+      throw new RefusedException(PoolCommand.noPool(parts.config().name()));
     try {
       return execute(peer, command);
     } catch (VolumeHistories.StillOpening e) {
@@ -363,7 +385,8 @@ public final class ArchiveService implements RoleService {
                 KnownDamage.proven(volume),
                 known.ofNewPoints(volume),
                 answers.deleted(volume),
-                volume.retentionFacts(parts.time().now()))));
+                volume.retentionFacts(parts.time().now()),
+                scrubber.facts(volume))));
   }
 
   /** Receives an image or diffs, or sends a point to the volume's storage server. */

@@ -20,6 +20,7 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult.Replicated;
 import io.backstay.model.WorkResult.Way;
+import io.backstay.pool.NoRedundancyException;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.transfer.ImageSender;
@@ -262,8 +263,8 @@ final class Replication {
       return at.merges()
           .merging(volume)
           .merge(group, operation, (draft, sidecar) -> offer(transfer, sidecar, draft::open, upTo));
-    } catch (NoSpaceException e) {
-      // Not enough local space for the merged diff.
+    } catch (NoSpaceException | NoRedundancyException e) {
+      // The merged diff cannot be stored here now.
       return false;
     }
   }

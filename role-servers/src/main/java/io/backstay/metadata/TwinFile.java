@@ -77,6 +77,11 @@ public final class TwinFile<T> {
     return value;
   }
 
+  /** Whether both files can be read. Changes nothing. */
+  public boolean isWhole() {
+    return names().stream().allMatch(file -> look(file).value().isPresent());
+  }
+
   private Found<T> look(String file) {
     try {
       return new Found<>(new MetadataFile<>(directory, file, type).load(), Optional.empty());

@@ -65,6 +65,7 @@ final class CommandLabels implements AutoCloseable {
           Command.ExamineDevice _,
           Command.AskAboutPaths _,
           Command.ForDqlite _,
+          Command.ForPool _,
           Command.ReadCatalog _,
           Command.EndRun _,
           Command.LeaveCancel _,

@@ -13,6 +13,7 @@ import io.backstay.wire.HashRanges;
 import io.backstay.wire.HashSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
+import io.backstay.wire.PoolCommand;
 import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.Servers;
 import java.io.IOException;
@@ -123,6 +124,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.TakeSnapshot _,
           HashRanges _,
           Command.Kick _,
+          PoolCommand.RepairPool _,
           Command.PlanRetention _,
           Command.PlanRemoval _,
           Command.Reserve _,
@@ -147,6 +149,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.AcceptLoss _,
           Command.KeepSnapshot _,
           Command.UndeletePoint _,
+          PoolCommand.InitDisk _,
+          PoolCommand.ListObjects _,
           Command.OpenExport _,
           Command.CloseExport _,
           Command.Rejoin _,

@@ -193,6 +193,8 @@ public final class PathUses {
   /** Describes any conflicting user of the data at the wanted path. */
   public Optional<String> otherUser(PathUse wanted) throws IOException {
     DeviceStack stack = devices.stack(wanted.path());
+    if (stack.around().contains(DeviceStack.POOL))
+      return Optional.of("in the directory of a pool, on one of its disks");
     String identity = wanted.identity().isEmpty() ? identity(wanted.path()) : wanted.identity();
     for (Owner owner : owners()) {
       boolean own = owner.marker().equals(self.marker());

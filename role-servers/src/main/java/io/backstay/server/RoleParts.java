@@ -4,6 +4,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
+import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.Time;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Servers;
@@ -17,6 +18,7 @@ import java.util.Objects;
  *
  * @param release display name, such as "backstay 0.1.0"
  * @param directory holds the server's durable files
+ * @param data holds {@code volumes/}: the root of an archive's pool, or else {@code directory}
  * @param servers the other servers of the group, by name
  * @param uses the users of paths on this host
  * @param pool the buffers for all image transfers of this process
@@ -25,6 +27,7 @@ public record RoleParts(
     ServerConfig config,
     String release,
     Directory directory,
+    Directory data,
     Devices devices,
     Time time,
     Dialer dialer,
@@ -39,6 +42,7 @@ public record RoleParts(
     Objects.requireNonNull(config, "config");
     Objects.requireNonNull(release, "release");
     Objects.requireNonNull(directory, "directory");
+    Objects.requireNonNull(data, "data");
     Objects.requireNonNull(devices, "devices");
     Objects.requireNonNull(time, "time");
     Objects.requireNonNull(dialer, "dialer");
@@ -67,6 +71,7 @@ public record RoleParts(
         config,
         release,
         directory,
+        directory,
         devices,
         time,
         dialer,
@@ -82,8 +87,32 @@ public record RoleParts(
   /** A copy with a different record check. */
   public RoleParts with(RecordCheck records) {
     return new RoleParts(
-        config, release, directory, devices, time, dialer, servers, records, grants, uses, pool,
-        holdClock, crashes);
+        config, release, directory, data, devices, time, dialer, servers, records, grants, uses,
+        pool, holdClock, crashes);
+  }
+
+  /** A copy that keeps the volumes in a pool. */
+  public RoleParts inPool(Directory root) {
+    return new RoleParts(
+        config, release, directory, root, devices, time, dialer, servers, records, grants, uses,
+        pool, holdClock, crashes);
+  }
+
+  public boolean isInPool() {
+    return !data.equals(directory);
+  }
+
+  /**
+   * For large writes that must also work on a full disk, because they free space (rule Q15).
+   *
+   * @throws NoRedundancyException if the pool could not protect new data
+   */
+  public void requireRedundancy() throws IOException {
+    try {
+      if (isInPool()) data.requireRoom(0);
+    } catch (NoSpaceException e) {
+      // The caller may use the reserve.
+    }
   }
 
   /** Creates an additional buffer pool, separate from the pool for image transfers. */

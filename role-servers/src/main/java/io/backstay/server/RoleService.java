@@ -5,11 +5,13 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
+import io.backstay.seam.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
+import io.backstay.wire.PoolFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Stability;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -78,6 +80,16 @@ public interface RoleService {
   /** Work that is delayed because the server crashed repeatedly (rule G6). */
   default List<Stability.Delayed> delayed() {
     return List.of();
+  }
+
+  /** The state of the disks. Empty for all roles except an archive with a pool. Never waits. */
+  default Optional<PoolFacts> pool() {
+    return Optional.empty();
+  }
+
+  /** The root of an archive's pool, whose space counts as the server's. Empty until it is open. */
+  default Optional<Directory> poolRoot() {
+    return Optional.empty();
   }
 
   /** Registers the metrics of the role. Called once, before {@link #start}. */

@@ -3,8 +3,10 @@ package io.backstay.server;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.model.Names;
+import io.backstay.model.PoolScheme;
 import io.backstay.model.Role;
 import io.backstay.model.WebAddress;
+import io.backstay.pool.Pool;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,6 +33,7 @@ import java.util.Optional;
  * @param nbdListen storage servers and archives only: host:port for NBD clients with a certificate,
  *     in addition to the Unix sockets; empty for none
  * @param web only for a gateway
+ * @param pool only for an archive that keeps its volumes in a pool of disks
  */
 public record ServerConfig(
     String group,
@@ -49,7 +52,8 @@ public record ServerConfig(
     Optional<Temporal> temporal,
     Transfers transfers,
     Optional<String> nbdListen,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<WebAddress> web) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<WebAddress> web,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Disks> pool) {
 
   /**
    * Reads the configuration from a file.
@@ -103,6 +107,22 @@ public record ServerConfig(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
     public Cluster {
       payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
+    }
+  }
+
+  /**
+   * The disks of an archive's pool (rule Q13).
+   *
+   * @param paths the mount points that the pool was created with; the pool remembers later changes
+   */
+  public record Disks(PoolScheme scheme, List<String> paths) {
+    public Disks {
+      Objects.requireNonNull(scheme, "scheme");
+      paths = List.copyOf(paths);
+    }
+
+    public Pool.Settings settings(String group, String archive) {
+      return new Pool.Settings(group + "/" + archive, scheme, paths);
     }
   }
 

@@ -27,6 +27,7 @@ import io.backstay.wire.Stability;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -98,7 +99,8 @@ public final class ServerProcess implements AutoCloseable {
   private final GroupDialer dialer;
   private final RemoteServers servers;
   private final ServerMetrics metrics;
-  private final DiskUse disk;
+  private final DiskUse ownDisk;
+  private final Optional<DiskUse> poolDisks;
   private final LivingServers living;
   private final SignsOfLife signs;
   private final Optional<PageServer> health;
@@ -112,7 +114,7 @@ public final class ServerProcess implements AutoCloseable {
 
   private volatile GivenCommands commands = GivenCommands.NONE;
   private volatile Supplier<List<Crashes>> crashes = List::of;
-  private volatile Optional<RefusedException> isCopy = Optional.empty();
+  private volatile Optional<RefusedException> failure = Optional.empty();
 
   private ServerProcess(
       ServerConfig config,
@@ -139,7 +141,13 @@ public final class ServerProcess implements AutoCloseable {
     this.servers =
         new RemoteServers(config.group(), config.catalog(), dialer, authority, directory, time);
     this.metrics = new ServerMetrics(config, this::certificateDaysLeft);
-    this.disk = DiskUse.of(directory, time, metrics.registry());
+    Tags own = config.pool().isEmpty() ? Tags.empty() : Tags.of("store", "directory");
+    this.ownDisk = DiskUse.of(() -> Optional.of(directory), time, metrics.registry(), own);
+    this.poolDisks =
+        config
+            .pool()
+            .map(_ ->
+                DiskUse.of(this::poolRoot, time, metrics.registry(), Tags.of("store", "pool")));
     this.living = new LivingServers(time);
     this.signs =
         new SignsOfLife(
@@ -224,6 +232,11 @@ public final class ServerProcess implements AutoCloseable {
             each.server().equals(config.name()) && each.cause() != Crashes.Cause.FAILED_START)
         .mapToInt(Crashes::count)
         .sum();
+  }
+
+  /** The server's directory, which contains that of the role. */
+  public Directory directory() {
+    return directory;
   }
 
   public Dialer dialer() {
@@ -342,8 +355,7 @@ public final class ServerProcess implements AutoCloseable {
       }
     } catch (RefusedException e) {
       LOG.error("{} stops: {}", config.name(), e.refusal());
-      isCopy = Optional.of(e);
-      close();
+      stopFor(Optional.of(e));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -400,13 +412,18 @@ public final class ServerProcess implements AutoCloseable {
         started,
         software,
         network.certificate().getNotAfter().toInstant(),
-        disk.facts(),
+        poolDisks.orElse(ownDisk).facts(),
         catalogMark().map(mark -> new CatalogFacts(mark, Optional.empty())).or(servers::facts),
         living.copies(),
         new Stability(
             crashes.get(),
             service.stream().flatMap(role -> role.delayed().stream()).limit(DELAYED_MAX).toList(),
-            Runtime.getRuntime().maxMemory()));
+            Runtime.getRuntime().maxMemory()),
+        service.flatMap(RoleService::pool).map(pool -> pool.withOwnDisk(ownDisk.facts())));
+  }
+
+  private Optional<Directory> poolRoot() {
+    return service.flatMap(RoleService::poolRoot);
   }
 
   private Optional<CatalogMark> catalogMark() {
@@ -510,11 +527,21 @@ public final class ServerProcess implements AutoCloseable {
    * Returns when the process has stopped.
    *
    * @throws RefusedException if this server is an older clone and the original is running on
-   *     another host
+   *     another host, or if its role has failed
    */
   public void awaitStop() throws InterruptedException, RefusedException {
     stopped.await();
-    if (isCopy.isPresent()) throw isCopy.get();
+    if (failure.isPresent()) throw failure.get();
+  }
+
+  /**
+   * Stops the process on its own initiative.
+   *
+   * @param reason what {@link #awaitStop} throws; empty if a restart is all that is needed
+   */
+  public void stopFor(Optional<RefusedException> reason) {
+    if (phase.get() == Phase.STARTING || phase.get() == Phase.SERVING) failure = reason;
+    close();
   }
 
   /** Stops the process. Idempotent. */

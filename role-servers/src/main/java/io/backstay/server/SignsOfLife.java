@@ -4,7 +4,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import io.backstay.seam.Directory;
-import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -17,7 +16,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -109,16 +107,9 @@ public final class SignsOfLife {
     List<ServerRecord> asked = others.get();
     if (asked.isEmpty()) return false;
     Queue<RefusedException> refusals = new ConcurrentLinkedQueue<>();
-    Gate answered = time.gate();
-    AtomicInteger open = new AtomicInteger(asked.size());
-    for (ServerRecord other : asked)
-      time.fork(
-          "heartbeat to " + other.name(),
-          () -> {
-            tell(other, sign, refusals);
-            if (open.decrementAndGet() == 0) answered.open();
-          });
-    answered.await(ANSWER_MAX);
+    List<Runnable> signs =
+        asked.stream().<Runnable>map(other -> () -> tell(other, sign, refusals)).toList();
+    time.forkAll("heartbeat", signs).await(ANSWER_MAX);
     boolean isDoubted = false;
     for (RefusedException refusal : refusals) {
       if (refusal.refusal().code() == RefusalCode.ALREADY_RUNNING) throw refusal;

@@ -6,10 +6,12 @@ import io.backstay.seam.Time;
 import io.backstay.wire.DiskFacts;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
@@ -22,44 +24,51 @@ public final class DiskUse {
   /** A long window, because a disk fills in bursts: a full backup, then hours without changes. */
   private static final Duration RATE_OVER = Duration.ofHours(6);
 
-  private final Directory directory;
+  private final Supplier<Optional<Directory>> measured;
   private final Time time;
   private final ReentrantLock sampling = new ReentrantLock();
   private final FillRate rate = new FillRate(RATE_OVER);
   private final FillRate inodeRate = new FillRate(RATE_OVER);
 
-  private DiskUse(Directory directory, Time time) {
-    this.directory = directory;
+  private DiskUse(Supplier<Optional<Directory>> measured, Time time) {
+    this.measured = measured;
     this.time = time;
   }
 
   /**
    * Starts measuring.
    *
-   * @param directory the server's directory, on the disk to measure
+   * @param measured the directory with the server's data; empty while it is not available
+   * @param tags distinguish the disks of a server that has several
    */
-  public static DiskUse of(Directory directory, Time time, MeterRegistry registry) {
-    DiskUse disk = new DiskUse(directory, time);
+  public static DiskUse of(
+      Supplier<Optional<Directory>> measured, Time time, MeterRegistry registry, Tags tags) {
+    DiskUse disk = new DiskUse(measured, time);
     disk.facts();
     Gauge.builder("backstay.disk.free", disk, use -> use.meter(DiskFacts::freeBytes))
         .description("free space on the server's data disk")
         .baseUnit("bytes")
+        .tags(tags)
         .register(registry);
     Gauge.builder("backstay.disk.size", disk, use -> use.meter(DiskFacts::totalBytes))
         .description("size of the server's data disk")
         .baseUnit("bytes")
+        .tags(tags)
         .register(registry);
     Gauge.builder("backstay.disk.inodes.free", disk, use -> use.inodes(Inodes::free))
         .description("free inodes on the server's data disk")
+        .tags(tags)
         .register(registry);
     Gauge.builder("backstay.disk.inodes", disk, use -> use.inodes(Inodes::total))
         .description("total inodes on the server's data disk")
+        .tags(tags)
         .register(registry);
     Gauge.builder("backstay.disk.time.to.full", disk, DiskUse::secondsToFull)
         .description(
             "time until the disk runs out of space or inodes at the current rate; infinite if"
                 + " it is not filling up")
         .baseUnit("seconds")
+        .tags(tags)
         .register(registry);
     return disk;
   }
@@ -80,6 +89,10 @@ public final class DiskUse {
 
   /** Empty if the disk does not respond. */
   public Optional<DiskFacts> facts() {
+    return measured.get().flatMap(this::sample);
+  }
+
+  private Optional<DiskFacts> sample(Directory directory) {
     sampling.lock();
     try {
       long free = directory.usableBytes();

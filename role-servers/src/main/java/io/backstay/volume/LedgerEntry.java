@@ -104,6 +104,11 @@ public record LedgerEntry(
         refusal);
   }
 
+  /** Records damage that the server has found without being asked. */
+  public static LedgerEntry found(Command.Start start, Refusal damage, Instant now) {
+    return begin(start, now).refused(damage, now);
+  }
+
   LedgerEntry refused(Refusal why, Instant now) {
     return new LedgerEntry(
         operation,

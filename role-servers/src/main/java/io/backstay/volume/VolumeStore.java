@@ -7,6 +7,7 @@ import io.backstay.seam.Directory;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -33,6 +34,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   private static final String BACK = ASIDE + "back";
 
   private final Directory volumes;
+  private final Optional<Directory> caches;
   private final Class<M> type;
   private final Function<String, M> unknown;
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
@@ -49,7 +51,18 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
    */
   public VolumeStore(Directory server, Class<M> type, Function<String, M> unknown)
       throws IOException {
+    this(server, Optional.empty(), type, unknown);
+  }
+
+  /**
+   * @param caches holds the files that can be rebuilt, if they do not belong with the others: see
+   *     {@link #cache}
+   */
+  public VolumeStore(
+      Directory server, Optional<Directory> caches, Class<M> type, Function<String, M> unknown)
+      throws IOException {
     this.volumes = server.child("volumes");
+    this.caches = caches;
     server.sync();
     this.type = type;
     this.unknown = unknown;
@@ -76,6 +89,8 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
       directory.sync();
       new TwinFile<>(directory, FILE, type).load().ifPresent(value -> known.put(name, value));
     }
+    if (caches.isPresent())
+      for (String name : caches.get().list()) if (!volumes.has(name)) dropCache(name);
   }
 
   /** An error here must not prevent the other volumes from loading. */
@@ -110,6 +125,22 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
    */
   public M settled(String volume) throws IOException {
     return update(volume, before -> before);
+  }
+
+  /** Reads both copies of the metadata. If one is damaged, rewrites them and returns true. */
+  public boolean mend(String volume) throws IOException {
+    ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
+    lock.lock();
+    try {
+      if (!known.containsKey(volume) || new TwinFile<>(directory(volume), FILE, type).isWhole())
+        return false;
+      LOG.warn("{}: a copy of the metadata is damaged and will be rewritten", volume);
+      unsure.add(volume);
+      settled(volume);
+      return true;
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** Volumes that still have files here but have lost their metadata. */
@@ -172,6 +203,7 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
       String aside = unused(volume + ASIDE + label);
       new TwinFile<>(volumes.child(volume + NEXT), FILE, type).publish(next);
       volumes.sync();
+      dropCache(volume);
       volumes.rename(volume, aside);
       volumes.sync();
       volumes.rename(volume + NEXT, volume);
@@ -204,6 +236,8 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
         throw new IOException("found another volume's files in " + volumes.child(volume));
       M next = join.apply(get(aside), get(volume));
       new TwinFile<>(volumes.child(aside), FILE, type).publish(next);
+      dropCache(aside);
+      dropCache(volume);
       volumes.rename(aside, volume + BACK);
       volumes.sync();
       known.remove(aside);
@@ -236,8 +270,25 @@ public final class VolumeStore<M extends VolumeMetadata<M>> {
   public void delete(String aside) throws IOException {
     if (!Names.isSetAside(aside)) throw new IllegalArgumentException(aside + " is in use");
     known.remove(aside);
+    dropCache(aside);
     volumes.delete(aside);
     volumes.sync();
+  }
+
+  /**
+   * A directory for the volume's indexes, outside the pool (rule Q13). It is deleted when the
+   * volume's directory is renamed or deleted.
+   *
+   * @return empty if such files belong in the volume's directory
+   */
+  public Optional<Directory> cache(String volume) throws IOException {
+    return caches.isEmpty() ? Optional.empty() : Optional.of(caches.get().child(volume));
+  }
+
+  public void dropCache(String volume) throws IOException {
+    if (caches.isEmpty()) return;
+    caches.get().delete(volume);
+    caches.get().sync();
   }
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */

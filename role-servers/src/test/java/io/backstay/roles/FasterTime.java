@@ -3,6 +3,7 @@ package io.backstay.roles;
 import io.backstay.seam.Gate;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.twin.OtherGate;
 import java.time.Duration;
 import java.time.Instant;
 
@@ -46,18 +47,8 @@ final class FasterTime extends OtherTime {
 
   @Override
   public Gate gate() {
-    Gate gate = time.gate();
-    return new Gate() {
-      @Override
-      public void open() {
-        gate.open();
-      }
-
-      @Override
-      public boolean await(Duration atMost) throws InterruptedException {
-        boolean forEver = atMost.compareTo(waitMax) > 0;
-        return gate.await(forEver ? Duration.ofDays(1) : atMost.dividedBy(times));
-      }
-    };
+    return new OtherGate(
+        time.gate(),
+        atMost -> atMost.compareTo(waitMax) > 0 ? Duration.ofDays(1) : atMost.dividedBy(times));
   }
 }

@@ -83,6 +83,7 @@ final class TwinParts {
         Optional.empty(),
         new ServerConfig.Transfers(16, TwinGroup.MIB, 5, 2),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

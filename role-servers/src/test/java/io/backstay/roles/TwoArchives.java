@@ -10,6 +10,7 @@ import io.backstay.model.Role;
 import io.backstay.model.Shipping;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -29,7 +30,7 @@ abstract class TwoArchives {
   ProtectionRecord record;
 
   void begin() throws Exception {
-    group = new TwinGroup(time);
+    group = new TwinGroup(clock());
     source = new LoggedSource(group, BYTES);
     group.start();
     group.proxy.start();
@@ -44,6 +45,10 @@ abstract class TwoArchives {
     snapshots(2);
     // The archive receives this record with the log, like all later records.
     LoggedSource.await(() -> recordVersion(group.archive) == 2);
+  }
+
+  Time clock() {
+    return time;
   }
 
   static long recordVersion(TwinGroup.Server server) throws Exception {

@@ -53,7 +53,8 @@ class ConversationsTest {
           Optional.empty(),
           Optional.empty(),
           List.of(),
-          Stability.UNKNOWN);
+          Stability.UNKNOWN,
+          Optional.empty());
   private static final Message.OpenImage OPENING =
       new Message.OpenImage(
           "r/1",

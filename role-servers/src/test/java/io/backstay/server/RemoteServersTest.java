@@ -87,7 +87,8 @@ class RemoteServersTest {
           Optional.empty(),
           Optional.empty(),
           List.of(),
-          Stability.UNKNOWN);
+          Stability.UNKNOWN,
+          Optional.empty());
 
   private static final History HISTORY = History.first(new Random(1));
 

@@ -206,6 +206,7 @@ class ServerProcessTest {
         Optional.empty(),
         ServerConfig.Transfers.DEFAULT,
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

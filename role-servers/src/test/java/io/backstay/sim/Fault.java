@@ -48,7 +48,9 @@ public enum Fault {
   /** A server is offline for minutes or hours. Its data is outdated when it returns. */
   ABSENCE,
   /** A proxy loses its disk. */
-  DISK_LOSS;
+  DISK_LOSS,
+  /** A disk of an archive's pool fails in one of the ways of {@link SimulatedPool}. */
+  POOL_DISK;
 
   /** The faults for groups with plain volumes. */
   static final Set<Fault> TO_PLAIN_VOLUMES = EnumSet.range(DEATH, TERMINATE);

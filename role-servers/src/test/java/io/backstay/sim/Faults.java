@@ -62,6 +62,7 @@ final class Faults extends GroupFaults {
   }
 
   private void rot() throws IOException {
+    if (group.archive().node().pool().isPresent()) return; // Its disks rot instead.
     VolumeModel volume = any(List.copyOf(expectations.volumes().values()));
     List<PointModel> there = new ArrayList<>();
     for (JsonNode image : images(volume)) {

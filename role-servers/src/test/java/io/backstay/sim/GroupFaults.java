@@ -29,6 +29,8 @@ public abstract class GroupFaults implements Chaos.Striker {
 
   @Override
   public final void happen(Fault fault) throws IOException {
+    for (SimulatedNode host : group.nodes())
+      if (host.pool().isPresent()) host.pool().get().befall(this);
     SimulatedServer server = any(group.servers());
     SimulatedNode node = server.node();
     switch (fault) {
@@ -60,6 +62,7 @@ public abstract class GroupFaults implements Chaos.Striker {
             () -> node.disk().capacity(capacity));
       }
       case CANCEL, TERMINATE -> stopRun(fault);
+      case POOL_DISK -> throw new IllegalArgumentException(fault + " comes with the others");
       case ROT, SOURCE_CHANGE, CLOCK_JUMP, ABSENCE, DISK_LOSS -> happen(fault, server);
     }
   }
@@ -99,6 +102,7 @@ public abstract class GroupFaults implements Chaos.Striker {
   protected void heal(SimulatedNode node) {
     node.disk().healFaults();
     node.disk().capacity(PLENTY);
+    node.pool().ifPresent(SimulatedPool::heal);
   }
 
   protected final void armOrStrike(String name, Fault fault) {
@@ -116,7 +120,7 @@ public abstract class GroupFaults implements Chaos.Striker {
     group.scheduler().at(group.scheduler().nanos() + chaos.someTime(atMost).toNanos(), healing);
   }
 
-  private void ill(Fault fault, SimulatedNode node, String what, Duration atMost, Runnable action) {
+  final void ill(Fault fault, SimulatedNode node, String what, Duration atMost, Runnable action) {
     did(
         fault,
         node.name() + " " + what,

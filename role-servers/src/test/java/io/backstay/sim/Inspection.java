@@ -305,6 +305,8 @@ final class Inspection {
 
   /** Checks a restore that was reported as complete. */
   void restored(RestoreModel done) throws IOException {
+    // A second restore to the same path may already be overwriting it.
+    if (!isOnlyOnce(done.node(), done.path())) return;
     restored.put(done.operation(), done);
     restoresCompared++;
     compare(done);
@@ -371,6 +373,9 @@ final class Inspection {
       named.addAll(imageFiles(meta.get("partial"), "raw", "sums", "sums-copy"));
     TreeSet<String> found = new TreeSet<>(group.archive().node().list("volumes", volume.name()));
     found.removeIf(name -> name.endsWith(".tmp"));
+    // A crash may leave the still empty files of the next image; the next backup replaces them.
+    String next = "image-%06d.".formatted(meta.get("nextSerial").asLong());
+    found.removeIf(name -> name.startsWith(next) && !named.contains(name));
     // A volume without a log may have no diffs.
     if (group.archive().node().list("volumes", volume.name(), "diffs").isEmpty())
       found.remove("diffs");

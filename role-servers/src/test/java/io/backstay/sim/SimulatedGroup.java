@@ -1,6 +1,7 @@
 package io.backstay.sim;
 
 import io.backstay.archive.ArchiveService;
+import io.backstay.archive.PooledArchive;
 import io.backstay.catalog.CatalogService;
 import io.backstay.model.OnLogFull;
 import io.backstay.model.Role;
@@ -127,6 +128,16 @@ public final class SimulatedGroup {
     seats.forEach(this::place);
   }
 
+  /**
+   * Gives each archive a pool, if the seed is one of those with pools. Call it before the start.
+   */
+  public void addPools(long seed) {
+    if (seed < SimulatedPool.FIRST_SEED) return;
+    for (SimulatedServer server : servers)
+      if (server.self().role() == Role.ARCHIVE)
+        server.node().add(new SimulatedPool(server, random, beforeDisk));
+  }
+
   private void place(Seat seat) {
     SimulatedNode node = newNode(seat.node());
     Peer self = new Peer(GroupKeys.GROUP, seat.name(), seat.role());
@@ -152,10 +163,16 @@ public final class SimulatedGroup {
       }
       case PROXY -> new ProxyService(parts(seat.name(), life), INTERVAL_BYTES_MAX);
       case ARCHIVE -> {
-        if (!logged) yield new ArchiveService(parts(seat.name(), life));
         MemoryDoor door = new MemoryDoor();
         doors.put(seat.name(), door);
-        yield new ArchiveService(parts(seat.name(), life), life.mount().sharedMemories(), door);
+        PooledArchive.Factory archive =
+            parts ->
+                logged
+                    ? new ArchiveService(parts, life.mount().sharedMemories(), door)
+                    : new ArchiveService(parts);
+        RoleParts parts = parts(seat.name(), life);
+        Optional<SimulatedPool> pool = server(seat.name()).node().pool();
+        yield pool.isPresent() ? pool.get().start(parts, archive) : archive.create(parts);
       }
       default -> throw new IllegalArgumentException("no server is a " + seat.role());
     };
@@ -210,7 +227,8 @@ public final class SimulatedGroup {
         Optional.empty(),
         transfers,
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(),
+        server.node().pool().map(SimulatedPool::config));
   }
 
   /** Whether a new process has metrics. Only some have them, because they are slow. */

@@ -29,6 +29,7 @@ public final class SimulatedNode {
   private final ByteBuffer scratch = BufferPool.aligned(ModelImage.RANGE_BYTES);
   private final List<SimulatedServer> servers = new ArrayList<>();
   private MemoryDisk.Mount omniscient;
+  private Optional<SimulatedPool> pool = Optional.empty();
   private boolean looking;
   private long clockAheadNanos;
   private int losses;
@@ -52,6 +53,15 @@ public final class SimulatedNode {
 
   public MemoryDisk disk() {
     return disk;
+  }
+
+  /** The disks of this host's archive, if it has a pool. */
+  Optional<SimulatedPool> pool() {
+    return pool;
+  }
+
+  void add(SimulatedPool disks) {
+    pool = Optional.of(disks);
   }
 
   void add(SimulatedServer server) {
@@ -80,6 +90,7 @@ public final class SimulatedNode {
     losses++;
     servers.forEach(SimulatedServer::die);
     disk.powerLoss(random);
+    pool.ifPresent(disks -> disks.losePower(random));
     omniscient = disk.mount("world on " + name);
   }
 

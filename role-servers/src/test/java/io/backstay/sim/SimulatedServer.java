@@ -146,7 +146,8 @@ public final class SimulatedServer {
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        Stability.UNKNOWN);
+        Stability.UNKNOWN,
+        Optional.empty());
   }
 
   /** Kills the process as SIGKILL does. The supervisor restarts it. */

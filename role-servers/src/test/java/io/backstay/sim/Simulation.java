@@ -81,6 +81,7 @@ final class Simulation {
     this.group =
         new SimulatedGroup(
             scheduler, KEYS, expectations, chaos::beforeDisk, SimulatedGroup.WITHOUT_LOGS);
+    group.addPools(seed);
     group.wire().beforeEachOperation(chaos::beforeNetwork);
     group.onBegin(chaos::begins);
     this.engine = new Engine(group);

@@ -30,6 +30,14 @@ class SimulationTest {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(SimulationTest::live);
   }
 
+  /** Rules Q13 to Q17. */
+  @Extra
+  @Sampled
+  @Test
+  void soItIsWithAnArchiveOnAPoolWhoseDisksFail() {
+    Sample.ofSeeds(SimulatedPool.FIRST_SEED, 4, SEEDS / 5).forEach(SimulationTest::live);
+  }
+
   @Extra
   @Test
   void theSameSeedGivesTheSameSimulationBitForBit() {

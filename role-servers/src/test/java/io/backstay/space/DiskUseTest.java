@@ -6,10 +6,12 @@ import io.backstay.seam.Directory;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.wire.DiskFacts;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class DiskUseTest {
@@ -22,7 +24,7 @@ class DiskUseTest {
     Directory directory = disk.directory("/server");
     ManualTime time = new ManualTime(Instant.EPOCH, 1);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
-    DiskUse use = DiskUse.of(directory, time, registry);
+    DiskUse use = DiskUse.of(() -> Optional.of(directory), time, registry, Tags.empty());
     for (int hour = 0; hour < 48; hour++) {
       for (int i = 0; i < 10; i++) directory.append("file-%d-%d".formatted(hour, i)).close();
       time.advance(Duration.ofHours(1));

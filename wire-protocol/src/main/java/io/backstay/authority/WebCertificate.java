@@ -15,6 +15,7 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -117,11 +118,13 @@ public record WebCertificate(List<X509Certificate> chain, PrivateKey key) {
     return out.toByteArray();
   }
 
+  public Instant end() {
+    return chain.getFirst().getNotAfter().toInstant();
+  }
+
   /** Omits the key. */
   @Override
   public String toString() {
-    return "%s, valid until %s"
-        .formatted(
-            chain.getFirst().getSubjectX500Principal(), chain.getFirst().getNotAfter().toInstant());
+    return "%s, valid until %s".formatted(chain.getFirst().getSubjectX500Principal(), end());
   }
 }

@@ -25,7 +25,8 @@ public final class Exclusion {
           HEAL,
           FOR_EACH_VOLUME,
           DRAIN,
-          RECOVER);
+          RECOVER,
+          POOL);
 
   private static final Map<OperationKind, Set<OperationKind>> BESIDE =
       new EnumMap<>(OperationKind.class);
@@ -53,6 +54,7 @@ public final class Exclusion {
       allow(FOR_EACH_VOLUME, kind);
       allow(DRAIN, kind);
       allow(RECOVER, kind);
+      allow(POOL, kind);
       allow(SYNCHRONIZE, kind);
       allow(SET_RETENTION, kind);
     }

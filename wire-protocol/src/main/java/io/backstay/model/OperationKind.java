@@ -34,7 +34,9 @@ public enum OperationKind {
   /** Each step reserves the volume, like {@link #SET_VOLUME}. */
   DRAIN,
   /** Starts ordinary runs, which reserve the volume themselves. */
-  RECOVER;
+  RECOVER,
+  /** Work on an archive's pool of disks, which belongs to no volume. */
+  POOL;
 
   /**
    * Whether the operation always destroys data, and therefore needs a grant (rule K5) and a check

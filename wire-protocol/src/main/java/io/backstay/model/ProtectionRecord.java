@@ -31,6 +31,8 @@ import java.util.stream.Stream;
  * @param history id of the group's history in which the catalog signed the record (rule J2). It
  *     tells a server which history its data belongs to, even if the server has lost its copy of the
  *     catalog
+ * @param substitutes the copies that were added in place of unreachable archives (rule Q12). They
+ *     do not raise the number of copies that the volume should have
  */
 @RecordBuilder
 public record ProtectionRecord(
@@ -48,7 +50,8 @@ public record ProtectionRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> replicas,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Standby> standbys,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> born,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes) {
   public ProtectionRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(Shipping.NONE);
@@ -59,6 +62,7 @@ public record ProtectionRecord(
     archives = List.copyOf(archives);
     replicas = replicas == null ? List.of() : List.copyOf(replicas);
     standbys = standbys == null ? List.of() : List.copyOf(standbys);
+    substitutes = substitutes == null ? List.of() : List.copyOf(substitutes);
     if (version < 1)
       throw new IllegalArgumentException(
           "version of the record of " + volume + " is below 1: " + version);
@@ -82,7 +86,7 @@ public record ProtectionRecord(
     }
   }
 
-  /** Returns a builder. The log, source, replicas, standbys, born and history are optional. */
+  /** Returns a builder. The log, the source and the fields after it are optional. */
   public static ProtectionRecordBuilder builder() {
     return ProtectionRecordBuilder.builder();
   }
@@ -146,6 +150,11 @@ public record ProtectionRecord(
         .archives(without(archives, archive))
         .replicas(with(replicas, List.of(archive)))
         .build();
+  }
+
+  /** The next version of this record, with a replica that substitutes for an unreachable copy. */
+  public ProtectionRecord withSubstitute(String archive) {
+    return withReplica(archive).copy().substitutes(with(substitutes, List.of(archive))).build();
   }
 
   /** The next version of this record, in which the given archive also receives the log. */
@@ -233,12 +242,18 @@ public record ProtectionRecord(
     return with(List.of(storage), shipping.map(Shipping::allProxies).orElse(List.of()));
   }
 
-  /** The next version, without the given archive or proxy. The primary cannot be removed. */
+  /**
+   * The next version, without the given archive or proxy. The primary cannot be removed. If a
+   * regular copy leaves, the oldest substitute becomes a regular copy.
+   */
   public ProtectionRecord withoutServer(String server) {
+    boolean isRegularCopy = copies().contains(server) && !substitutes.contains(server);
     return next()
         .shipping(shipping.map(settings -> settings.without(server)))
         .archives(without(archives, server))
         .replicas(without(replicas, server))
+        .substitutes(
+            isRegularCopy ? substitutes.stream().skip(1).toList() : without(substitutes, server))
         .build();
   }
 
@@ -287,6 +302,7 @@ public record ProtectionRecord(
             .log(sameLog)
             .shipping(later.shipping)
             .history(later.history)
+            .substitutes(later.substitutes)
             .build());
   }
 

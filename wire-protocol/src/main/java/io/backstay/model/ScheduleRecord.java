@@ -22,6 +22,8 @@ import java.util.Optional;
  *     as missed
  * @param policy name of the policy that owns the schedule; empty if there is none
  * @param atOnce number of volumes that each server works on at the same time; empty for the default
+ * @param repairAfter how long an archive must be down before the volumes get a new copy elsewhere
+ *     (rule Q12); empty if they get none
  */
 public record ScheduleRecord(
     String name,
@@ -33,7 +35,8 @@ public record ScheduleRecord(
     boolean paused,
     Instant since,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> policy,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> atOnce) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> atOnce,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Duration> repairAfter) {
 
   /** The times at which a schedule starts its runs. */
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "is")
@@ -101,7 +104,18 @@ public record ScheduleRecord(
       boolean paused,
       Instant since,
       Optional<String> policy) {
-    this(name, version, volumes, run, with, when, paused, since, policy, Optional.empty());
+    this(
+        name,
+        version,
+        volumes,
+        run,
+        with,
+        when,
+        paused,
+        since,
+        policy,
+        Optional.empty(),
+        Optional.empty());
   }
 
   /** A schedule that does not belong to a policy. */
@@ -119,12 +133,17 @@ public record ScheduleRecord(
 
   public ScheduleRecord withVersion(long newVersion) {
     return new ScheduleRecord(
-        name, newVersion, volumes, run, with, when, paused, since, policy, atOnce);
+        name, newVersion, volumes, run, with, when, paused, since, policy, atOnce, repairAfter);
   }
 
   public ScheduleRecord withAtOnce(Optional<Integer> number) {
     return new ScheduleRecord(
-        name, version, volumes, run, with, when, paused, since, policy, number);
+        name, version, volumes, run, with, when, paused, since, policy, number, repairAfter);
+  }
+
+  public ScheduleRecord withRepairAfter(Optional<Duration> delay) {
+    return new ScheduleRecord(
+        name, version, volumes, run, with, when, paused, since, policy, atOnce, delay);
   }
 
   /** A copy of this schedule, paused or resumed at the given time. */
@@ -139,6 +158,7 @@ public record ScheduleRecord(
         nowPaused,
         nowPaused ? since : now,
         policy,
-        atOnce);
+        atOnce,
+        repairAfter);
   }
 }

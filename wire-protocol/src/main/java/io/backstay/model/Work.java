@@ -19,8 +19,11 @@ public sealed interface Work {
   /** Work performed by an archive. */
   sealed interface AtArchive extends Work {}
 
+  /** Work on an archive's pool of disks. */
+  sealed interface OnPool extends Work permits PoolWork {}
+
   /** Work in which an archive checks or repairs its data. */
-  sealed interface Checking extends AtArchive permits Heal, RestoreDrill, VerifySource {}
+  sealed interface Checking extends AtArchive permits Heal, RestoreDrill, Scrub, VerifySource {}
 
   /** Work that gives the server a new version of the volume's record. */
   sealed interface NewRecord extends Work {

@@ -4,6 +4,8 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.backstay.seam.SourceIdentity;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
@@ -127,6 +129,20 @@ public sealed interface WorkResult {
   record Healed(String from, long healed, long bytesSent, double seconds) implements WorkResult {}
 
   /**
+   * @param repaired number of places that were rewritten from their second copy or from parity
+   * @param lostStripes number of stripes that the pool could not repair
+   * @param damage describes each damaged file, with the points that depend on it
+   * @param invitesHeal false if a heal has failed, and a backup has made good points since
+   */
+  record Scrubbed(
+      long bytesRead, long repaired, long lostStripes, List<String> damage, boolean invitesHeal)
+      implements WorkResult {
+    public Scrubbed {
+      damage = List.copyOf(damage);
+    }
+  }
+
+  /**
    * @param recoverableUntil until this time, the point still uses disk space and can be undeleted
    */
   record PointDeleted(
@@ -182,4 +198,61 @@ public sealed interface WorkResult {
    * @param removed number of points removed
    */
   record Retained(int kept, int removed, double seconds) implements WorkResult {}
+
+  /**
+   * The state of a pool after it has rebuilt all that it can.
+   *
+   * @param reason why the pool is not healthy, for people
+   * @param tolerance how many more disks may fail; negative if some file is unreadable
+   * @param listed whether the pool still lists the changed disk
+   * @param waitingFiles files whose missing shards have no disk to go to
+   * @param lostFiles files that cannot be read completely
+   */
+  record DiskChanged(
+      boolean healthy,
+      String reason,
+      int tolerance,
+      boolean listed,
+      long waitingFiles,
+      long lostFiles)
+      implements WorkResult {}
+
+  /**
+   * @param bytes the size of the checked files, including holes
+   * @param repaired files that were damaged and are now intact
+   * @param damaged files that still have damaged or missing shards, including the lost ones
+   * @param lost files that cannot be read completely
+   * @param reports of a file that was asked for by name, or of the first damaged or repaired files
+   */
+  record ObjectsChecked(
+      long files, long bytes, long repaired, long damaged, long lost, List<ObjectReport> reports)
+      implements WorkResult {
+    public static final ObjectsChecked NOTHING = new ObjectsChecked(0, 0, 0, 0, 0, List.of());
+    private static final int REPORTS_MAX = 20;
+
+    public ObjectsChecked {
+      reports = List.copyOf(reports);
+    }
+
+    /**
+     * Counts one more file.
+     *
+     * @param isNamed whether the file was asked for by name
+     */
+    public ObjectsChecked plus(ObjectReport report, boolean isNamed) {
+      var states = report.shards().stream().map(ObjectReport.Shard::state).toList();
+      boolean isLost = report.lostStripes() > 0;
+      boolean isDamaged = isLost || !states.stream().allMatch(ObjectReport.State::isIntact);
+      boolean isRepaired = !isDamaged && states.contains(ObjectReport.State.REPAIRED);
+      List<ObjectReport> kept = new ArrayList<>(reports);
+      if ((isNamed || isDamaged || isRepaired) && kept.size() < REPORTS_MAX) kept.add(report);
+      return new ObjectsChecked(
+          files + 1,
+          bytes + report.sizeBytes(),
+          repaired + (isRepaired ? 1 : 0),
+          damaged + (isDamaged ? 1 : 0),
+          lost + (isLost ? 1 : 0),
+          kept);
+    }
+  }
 }

@@ -11,8 +11,9 @@ import java.nio.ByteBuffer;
  * <p>Offsets are in bytes and must be multiples of {@link #alignmentBytes()}; lengths must be
  * multiples of it too, unless the range ends exactly at {@link #sizeBytes()}. If the alignment is
  * above 1, buffers must be direct and start at an aligned address (use {@link BufferPool}). Later
- * reads see written data immediately. Completed writes always survive a process crash, but survive
- * a power loss only after {@link #flush()} has returned.
+ * reads see written data immediately. Completed writes survive a power loss only after {@link
+ * #flush()} has returned. On a device or in a file system they always survive a process crash, but
+ * a pool of disks may lose unflushed writes in a process crash too.
  */
 public interface BlockDevice extends Closeable {
   /** Size in bytes when opened or last {@link #remeasure measured}; never decreases. */

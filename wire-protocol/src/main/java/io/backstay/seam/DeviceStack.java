@@ -13,6 +13,9 @@ import java.util.Set;
  * @param around its parent directories, and the devices of their file system
  */
 public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
+  /** In {@code around}, stands for the directory of any pool on one of its disks. */
+  public static final String POOL = "pool";
+
   public DeviceStack {
     Objects.requireNonNull(self, "self");
     bytes = Set.copyOf(bytes);

@@ -10,8 +10,10 @@ import java.util.function.BooleanSupplier;
  * A directory of Backstay's own files. Tests use an in-memory implementation. Names are plain file
  * names: no slash, no leading dot, at most 200 characters.
  *
- * <p>Directory changes (create, rename, delete) always survive a process crash, but survive a power
- * loss only after {@link #sync()}.
+ * <p>Directory changes (create, rename, delete) survive a power loss only after {@link #sync()}. In
+ * a file system they always survive a process crash. In a pool of disks, a process crash may lose
+ * as much as a power loss: unsynced names, and whatever was not flushed or synced in a file. So
+ * files that must survive a process crash without a flush belong in a server's own directory.
  */
 public interface Directory {
   int NAME_CHARACTERS_MAX = 200;

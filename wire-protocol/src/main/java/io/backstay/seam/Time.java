@@ -2,6 +2,8 @@ package io.backstay.seam;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 
 /**
@@ -23,6 +25,38 @@ public interface Time {
 
   /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
   Thread fork(String name, Runnable body);
+
+  /** Forks a thread for each task. The gate opens when all have ended. */
+  default Gate forkAll(String name, List<Runnable> tasks) {
+    Gate ended = gate();
+    AtomicInteger running = new AtomicInteger(tasks.size());
+    if (tasks.isEmpty()) ended.open();
+    for (Runnable task : tasks)
+      fork(
+          name,
+          () -> {
+            task.run();
+            if (running.decrementAndGet() == 0) ended.open();
+          });
+    return ended;
+  }
+
+  /** Runs the task after each pause, until this thread is interrupted. */
+  default void repeat(Duration pause, Task task) {
+    try {
+      while (true) {
+        sleep(pause);
+        task.run();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The work of {@link #repeat}. */
+  interface Task {
+    void run() throws InterruptedException;
+  }
 
   /**
    * Like {@link #fork}, but starts a platform thread. Use it for the few threads that spend most of

@@ -352,6 +352,9 @@ public sealed interface Command {
 
   // ---- archive
 
+  /** Commands that concern an archive's pool of disks. */
+  sealed interface ForPool extends Command permits PoolCommand {}
+
   /**
    * Find a directory in which a restore may create a file without a grant, and which has room for
    * it (rule W11). Answered by {@link Reply.RestoreRoot}, or refused as {@code too-small}.

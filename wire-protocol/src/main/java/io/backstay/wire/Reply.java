@@ -51,6 +51,7 @@ public sealed interface Reply {
    * @param catalog the catalog state known to this server; empty if none
    * @param copies outdated clones of remote servers, as detected by this server
    * @param stability crashes on this server's host, and their consequences
+   * @param pool the disks of an archive that has a pool
    */
   record ServerFacts(
       String name,
@@ -64,7 +65,8 @@ public sealed interface Reply {
       Optional<DiskFacts> disk,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> catalog,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<OlderCopy> copies,
-      Stability stability)
+      Stability stability,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolFacts> pool)
       implements Reply {
     public ServerFacts {
       Objects.requireNonNull(certificateExpiry, "certificateExpiry");
@@ -105,8 +107,13 @@ public sealed interface Reply {
   /**
    * @param trouble why the worker cannot process Temporal tasks
    * @param stuck runs that will not continue without intervention
+   * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
    */
-  record WorkerFacts(Optional<String> trouble, List<StuckRun> stuck, Boolean isCutOff)
+  record WorkerFacts(
+      Optional<String> trouble,
+      List<StuckRun> stuck,
+      Boolean isCutOff,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NewCopyFacts> newCopies)
       implements Reply {
     /**
      * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
@@ -162,6 +169,10 @@ public sealed interface Reply {
       return archive.flatMap(ArchiveFacts::chain);
     }
 
+    public Optional<ScrubFacts> scrub() {
+      return archive.flatMap(ArchiveFacts::scrub);
+    }
+
     public RetentionFacts retention() {
       return archive.map(ArchiveFacts::retention).orElse(RetentionFacts.NONE);
     }
@@ -176,6 +187,7 @@ public sealed interface Reply {
    * @param proven time of the newest point that was verified against the source
    * @param damage describes any damage that affects new points; empty if no damage is known
    * @param deleted the deleted volume or points that can still be recovered
+   * @param scrub empty until the scrub has noticed the volume
    */
   record ArchiveFacts(
       Optional<Point> newest,
@@ -184,7 +196,8 @@ public sealed interface Reply {
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Deleted> deleted,
-      RetentionFacts retention) {
+      RetentionFacts retention,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ScrubFacts> scrub) {
 
     public ArchiveFacts {
       retention = retention == null ? RetentionFacts.NONE : retention;
@@ -598,6 +611,25 @@ public sealed interface Reply {
       files = List.copyOf(files);
     }
   }
+
+  /**
+   * Answers {@link PoolCommand.ListObjects}.
+   *
+   * @param objects in order; empty after the last one
+   */
+  record PoolObjects(List<PoolObject> objects) implements Reply {
+    public PoolObjects {
+      objects = List.copyOf(objects);
+    }
+  }
+
+  /**
+   * A file in a pool.
+   *
+   * @param object such as {@code vol0/image-1.raw}
+   * @param sizeBytes including holes, without parity
+   */
+  record PoolObject(String object, long sizeBytes) {}
 
   /** Answers {@link DqliteCommand.ReadDqlite}. */
   record DqlitePart(Bytes bytes) implements Reply {}

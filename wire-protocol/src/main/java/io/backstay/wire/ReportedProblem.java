@@ -7,6 +7,14 @@ package io.backstay.wire;
  * @param found human-readable details, without advice, because the diagnosis adds the remedy
  */
 public record ReportedProblem(Kind kind, String found) {
+  /**
+   * Whether a heal can only help. Once new points are good again, a heal that fails would put them
+   * in doubt.
+   */
+  public boolean invitesHeal() {
+    return kind == Kind.DAMAGED || kind == Kind.NOT_HEALED;
+  }
+
   /** Storage servers report the kinds before {@link #DAMAGED}; archives report the rest. */
   public enum Kind {
     /** An in-place restore is running. */

@@ -132,7 +132,14 @@ public final class Brief {
       Optional<Long> storedBytes,
       Optional<Instant> proven) {
     return new Reply.ArchiveFacts(
-        newest, chain, storedBytes, proven, Optional.empty(), List.of(), RetentionFacts.NONE);
+        newest,
+        chain,
+        storedBytes,
+        proven,
+        Optional.empty(),
+        List.of(),
+        RetentionFacts.NONE,
+        Optional.empty());
   }
 
   /** For a file system without a fixed number of inodes. */

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
 /**
@@ -167,9 +168,18 @@ public final class MemoryDisk {
    * later.
    */
   public MemoryDisk copy() {
+    return copy(MemoryFolder::twin);
+  }
+
+  /** What a power loss at this moment might leave. This host goes on undisturbed. */
+  public MemoryDisk copyAfterPowerLoss(RandomGenerator random) {
+    return copy(folder -> folder.twinAfterPowerLoss(random));
+  }
+
+  private MemoryDisk copy(UnaryOperator<MemoryFolder> twin) {
     MemoryDisk copy = new MemoryDisk(alignmentBytes);
     locked(() -> {
-      copy.root = root.twin();
+      copy.root = twin.apply(root);
       copy.inodes = inodes;
       copy.boots = boots + 1;
       copy.reflinks = reflinks;

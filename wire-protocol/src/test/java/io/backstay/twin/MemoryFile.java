@@ -89,6 +89,15 @@ final class MemoryFile implements MemoryNode {
   }
 
   @Override
+  public MemoryFile twinAfterPowerLoss(RandomGenerator random) {
+    MemoryFile twin = twin();
+    twin.unflushed.putAll(unflushed);
+    twin.durableSizeBytes = durableSizeBytes;
+    twin.losePower(random);
+    return twin;
+  }
+
+  @Override
   public long inode() {
     return inode;
   }

@@ -79,6 +79,17 @@ final class MemoryFolder implements MemoryNode {
   }
 
   @Override
+  public MemoryFolder twinAfterPowerLoss(RandomGenerator random) {
+    Names left = new Names();
+    left.become(durable);
+    kept(random).forEach(change -> change.applyTo(left));
+    MemoryFolder twin = new MemoryFolder(inode);
+    left.nodes.forEach((name, node) -> twin.bind(name, node.twinAfterPowerLoss(random)));
+    twin.sync();
+    return twin;
+  }
+
+  @Override
   public long inode() {
     return inode;
   }

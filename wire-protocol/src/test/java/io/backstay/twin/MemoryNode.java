@@ -13,6 +13,9 @@ sealed interface MemoryNode permits MemoryFile, MemoryFolder {
   /** Decides which non-durable changes survive. Whatever remains is durable afterwards. */
   void losePower(RandomGenerator random);
 
+  /** A copy that has lost its power. This node does not change. */
+  MemoryNode twinAfterPowerLoss(RandomGenerator random);
+
   /** The space that its bytes need. */
   long usedBytes();
 }

@@ -17,6 +17,7 @@ import io.backstay.workflow.SetVolume;
 import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
+import io.backstay.workflow.VerifyAll;
 import io.backstay.workflow.VerifyRestore;
 import io.backstay.workflow.VerifySource;
 import java.util.Locale;
@@ -75,6 +76,7 @@ final class CommandOfRun {
                       CopyRetention.options(input.policy()));
           case Snapshot.Input input -> "snapshot take " + input.volume();
           case RestoreDrill.Input input -> "drill restore --volume " + input.volume();
+          case VerifyAll.Input input -> "verify --full" + option("--archive", input.archive());
           case VerifyRestore.Input input -> "verify " + input.volume();
           case VerifySource.Input input -> "verify %s --source".formatted(input.volume());
           default -> throw new IllegalArgumentException(run.workflowType() + " repairs nothing");

@@ -81,6 +81,10 @@ public record Problem(
     /** The archive has just started and has yet to index a volume with a long history (rule G3). */
     ARCHIVE_INDEXING(false),
     ARCHIVE_DAMAGED(false),
+    /** Some points depend on damage that the scrub has found and nothing has healed (rule Q2). */
+    POINTS_DAMAGED(false),
+    /** An archive has not read all its data for too long (rule Q1). */
+    SCRUB_OVERDUE(false),
     /** There is no complete backup yet. */
     HALF_WAY(false),
     EXPORT_FAILS(false),
@@ -103,10 +107,31 @@ public record Problem(
     SOURCE_MOVED(true),
     /** All copies are in one place. */
     COPIES_TOGETHER(false),
+    /**
+     * An archive is down, and its volumes get new copies elsewhere, or wait for them (rule Q12).
+     */
+    NEW_COPIES(false),
     /** The disk is full: the server stores nothing new. */
     DISK_FULL(true),
     DISK_FILLING(false),
+    /** Too many disks of a pool are missing. Nothing is lost if they return (rule Q15). */
+    POOL_UNAVAILABLE(true),
+    /** A pool has no redundancy left, so backups wait (rule Q15). */
+    POOL_RESTORE_ONLY(true),
+    POOL_DISK_MISSING(false),
+    /** A disk was given up, and no other disk can take its shards. */
+    POOL_DISK_FAILED(false),
+    POOL_DISK_SUSPECT(false),
+    /** A disk was initialized, but not added. */
+    POOL_DISK_UNUSED(false),
+    POOL_REBUILDING(false),
+    /** The repair of a pool, or its other background work, fails again and again. */
+    POOL_REPAIR_FAILING(false),
+    /** Files in a pool have too few shards to be read (rule Q17). */
+    POOL_FILES_LOST(true),
     CERTIFICATE_EXPIRED(false),
+    /** The certificate that a gateway shows to browsers expires soon, or has expired. */
+    CONSOLE_CERTIFICATE(false),
     /** A host's invitation was used with a different key (rule N3). */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);
@@ -125,6 +150,11 @@ public record Problem(
     /** Whether a monitoring system should page an operator. */
     public boolean isCritical() {
       return critical;
+    }
+
+    /** Whether the problem is about a pool of disks. */
+    public boolean isOfPool() {
+      return name().startsWith("POOL_");
     }
 
     static Kind of(Copy.Kind copy, Condition condition) {
@@ -262,7 +292,14 @@ public record Problem(
   /** Whether the cause is an unreachable server, which is reported as a separate problem. */
   public boolean isOfServer() {
     return switch (kind) {
-      case STORAGE_AWAY, STANDBY_AWAY, PROXY_AWAY, ARCHIVE_AWAY, SERVER_CRASHING, DISK_FULL ->
+      case STORAGE_AWAY,
+          STANDBY_AWAY,
+          PROXY_AWAY,
+          ARCHIVE_AWAY,
+          SERVER_CRASHING,
+          DISK_FULL,
+          POOL_UNAVAILABLE,
+          POOL_RESTORE_ONLY ->
           on.volume().isPresent();
       default -> false;
     };
@@ -289,7 +326,11 @@ public record Problem(
    */
   public String line() {
     String found = String.join("; ", evidence);
-    if (remedy.needsApproval() || !remedy.loses().isEmpty() && remedy.command().isEmpty())
+    // A command that gives up a disk must not be shown without its condition.
+    boolean isConditional = kind.isOfPool() && remedy.task().isPresent();
+    if (isConditional
+        || remedy.needsApproval()
+        || !remedy.loses().isEmpty() && remedy.command().isEmpty())
       return "%s; see: backstay doctor".formatted(found);
     String command = remedy.command();
     return command.isEmpty() ? found : "%s; run: %s".formatted(found, command);

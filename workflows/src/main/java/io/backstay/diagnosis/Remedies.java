@@ -82,7 +82,7 @@ record Remedies(Evidence evidence, Site site) {
               List.of(),
               "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
               "");
-      case REPLACE, BY_HAND ->
+      case REPLACE, REBUILD, BY_HAND ->
           throw new IllegalArgumentException(way + " does not apply to a copy");
     };
   }

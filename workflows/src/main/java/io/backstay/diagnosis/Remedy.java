@@ -55,6 +55,8 @@ public record Remedy(Way way, List<Step> steps, String loses, String advice) {
                       Step.StopVolume _,
                       Step.StartVolume _,
                       Step.EndRun _,
+                      Step.Disk _,
+                      Step.StartRepair _,
                       Step.Rejoin _ ->
                       new Step.OnHost(host, step);
                 })

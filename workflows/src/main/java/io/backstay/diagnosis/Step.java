@@ -2,6 +2,7 @@ package io.backstay.diagnosis;
 
 import io.backstay.workflow.RunInput;
 import java.util.List;
+import java.util.Locale;
 
 /** A step toward solving a problem. A recovery executes it, or an operator types its command. */
 public sealed interface Step {
@@ -47,6 +48,20 @@ public sealed interface Step {
   /** Lets a server that has diverged from the group sync with the catalog again (rule J4). */
   record Rejoin(String server) implements Step {}
 
+  /** Changes the disks of an archive's pool. */
+  record Disk(Verb verb, String archive, String path) implements Step {
+    /** The subcommands of {@code backstay disk}. */
+    public enum Verb {
+      FAIL,
+      INIT,
+      ADD,
+      DRAIN
+    }
+  }
+
+  /** Lets the repair of an archive's pool run at full speed. */
+  record StartRepair(String archive) implements Step {}
+
   /** Ends simulated failures. */
   record EndTest() implements Step {}
 
@@ -90,6 +105,13 @@ public sealed interface Step {
           "backstay temporal workflow terminate --workflow-id "
               + CommandOfRun.quoted(run.workflowId());
       case Rejoin rejoin -> "backstay server rejoin " + rejoin.server();
+      case Disk disk ->
+          "backstay disk %s %s %s"
+              .formatted(
+                  disk.verb().name().toLowerCase(Locale.ROOT),
+                  disk.archive(),
+                  CommandOfRun.quoted(disk.path()));
+      case StartRepair repair -> "backstay repair start --pool " + repair.archive();
       case EndTest _ -> "backstay test end";
       case OnHost there -> there.overSsh();
       case ByHand _ -> "";

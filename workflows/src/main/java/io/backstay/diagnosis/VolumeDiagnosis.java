@@ -20,6 +20,7 @@ import io.backstay.recovery.Way;
 import io.backstay.recovery.Ways;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.ScrubFacts;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
@@ -95,6 +96,7 @@ public final class VolumeDiagnosis {
     LogPath path = new LogPath(evidence);
     if (problems.isEmpty()) problems.addAll(path.delays());
     problems.addAll(path.filling());
+    for (String archive : record.copies()) damagedPoints(archive).ifPresent(problems::add);
     for (Lateness.Late late : lateness.of(record, evidence::at, evidence.now()))
       if (isKnownAndUnexplained(late))
         problems.add(
@@ -110,6 +112,25 @@ public final class VolumeDiagnosis {
             .ifPresent(problems::add);
     placement.together(record).ifPresent(found -> problems.add(together(found)));
     return List.copyOf(problems);
+  }
+
+  /**
+   * Remains after new points are good again. Until a heal is tried, the archive names the points.
+   */
+  private Optional<Problem> damagedPoints(String archive) {
+    return evidence
+        .at(archive)
+        .filter(facts -> facts.trouble(ReportedProblem.Kind.DAMAGED).isEmpty())
+        .flatMap(Reply.VolumeFacts::scrub)
+        .flatMap(ScrubFacts::damage)
+        .map(damage ->
+            new Problem(
+                Kind.POINTS_DAMAGED,
+                Subject.volumeAt(record.volume(), archive),
+                "on %s, %s".formatted(archive, String.join("; ", damage.files())),
+                Remedy.byHand(
+                    "check the disks of %s. Another archive may have intact copies of these points. The finding ends when they are deleted or retention removes them"
+                        .formatted(archive))));
   }
 
   /** Lateness is unknown if the archive is down. A storage server outage is reported separately. */

@@ -21,6 +21,8 @@ import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
 import io.backstay.policy.HealPlan;
+import io.backstay.policy.NewCopiesPlan;
+import io.backstay.policy.NewCopyPlan;
 import io.backstay.policy.Plan;
 import io.backstay.policy.PointPlan;
 import io.backstay.policy.RaftPlan;
@@ -30,6 +32,7 @@ import io.backstay.policy.ResizePlan;
 import io.backstay.policy.RestorePlan;
 import io.backstay.policy.RestoreSourcePlan;
 import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.ScrubPlan;
 import io.backstay.policy.SetVolumePlan;
 import io.backstay.policy.SnapshotPlan;
 import io.backstay.policy.StandbyPlan;
@@ -52,6 +55,8 @@ import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
+import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.NewCopy;
 import io.backstay.workflow.Place;
 import io.backstay.workflow.PlanActivities;
 import io.backstay.workflow.Rate;
@@ -71,10 +76,12 @@ import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
 import io.backstay.workflow.Undelete;
+import io.backstay.workflow.VerifyAll;
 import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -238,6 +245,16 @@ public final class Planner implements PlanActivities {
   }
 
   @Override
+  public NewCopiesPlan newCopies(NewCopies.Input input) {
+    return new NewCopyPlanner(calls).newCopies(head(), input);
+  }
+
+  @Override
+  public NewCopyPlan newCopy(NewCopy.Input input) {
+    return new NewCopyPlanner(calls).newCopy(head(), input);
+  }
+
+  @Override
   public RecoveryPlan recover(Recover.Input input, boolean hasWaited) {
     return new RecoveryPlanner(calls).next(head(), input.volume(), hasWaited);
   }
@@ -386,6 +403,21 @@ public final class Planner implements PlanActivities {
     ProtectionRecord record = calls.volume(input.volume());
     String archive = archive(record, input.archive());
     return chosen(() -> HealPlan.choose(head(), calls.catalog(), record, archive, input.from()));
+  }
+
+  @Override
+  public ScrubPlan scrub(VerifyAll.Input input) {
+    Optional<String> archive = Optional.ofNullable(input.archive());
+    ScrubPlan plan =
+        chosen(() -> ScrubPlan.choose(head(), calls.catalog(), input.volume(), archive));
+    Set<String> pools = new HashSet<>();
+    if (input.coversAll())
+      calls
+          .askThoseThere(plan.archives(), new Command.Describe(), Reply.ServerFacts.class)
+          .forEach((name, facts) -> facts.pool().ifPresent(_ -> pools.add(name)));
+    var which =
+        input.coversAll() ? new Command.ListVolumes() : new Command.ListVolumes(input.volume());
+    return plan.weighed(calls.askThoseThere(plan.archives(), which, Reply.Volumes.class), pools);
   }
 
   private PointLookup.Found found(

@@ -251,7 +251,8 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
         copies.subList(archives, copies.size()),
         List.of(),
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(),
+        List.of());
   }
 
   private static Shipping shipping(Shipping wanted, Parties parties) {

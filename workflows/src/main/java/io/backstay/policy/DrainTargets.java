@@ -63,17 +63,27 @@ public final class DrainTargets {
     for (ProtectionRecord record : records) {
       if (!record.dependsOn(server) && !stale.contains(record.volume())) continue;
       Optional<String> target =
-          to.or(() ->
-              others.stream()
-                  .filter(one -> !its(record, role).contains(one))
-                  // Pick an unreachable server only as a last resort; it may just be restarting.
-                  .min(
-                      Comparator.comparing((String one) -> !answering.contains(one))
-                          .thenComparing(one -> volumes.getOrDefault(one, 0))));
+          to.or(() -> substitute(record, server, answering))
+              .or(() ->
+                  others.stream()
+                      .filter(one -> !its(record, role).contains(one))
+                      // Pick an unreachable server only as a last resort; it may just be
+                      // restarting.
+                      .min(
+                          Comparator.comparing((String one) -> !answering.contains(one))
+                              .thenComparing(one -> volumes.getOrDefault(one, 0))));
       target.ifPresent(one -> volumes.merge(one, 1, Integer::sum));
       targets.put(record.volume(), target);
     }
     return targets;
+  }
+
+  /** A copy that was made in place of a lost archive takes over from it (rule Q12). */
+  private static Optional<String> substitute(
+      ProtectionRecord record, String server, Set<String> answering) {
+    if (!record.copies().contains(server) || record.substitutes().contains(server))
+      return Optional.empty();
+    return record.substitutes().stream().filter(answering::contains).findFirst();
   }
 
   private static Role role(CatalogView view, String server) throws RefusedException {

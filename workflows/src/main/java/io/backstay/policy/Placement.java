@@ -98,17 +98,38 @@ public final class Placement {
       chosen.add(
           archives.stream()
               .filter(archive -> !chosen.contains(archive) && mayJoin(archive, chosen, apart))
-              .min(
-                  Comparator.comparing((ServerRecord one) -> unreachable.contains(one.name()))
-                      .thenComparing(one -> isBeside(one, near, ServerRecord.NODE))
-                      .thenComparing(one -> isBeside(one, near, RACK))
-                      .thenComparing(one -> used.getOrDefault(one.name(), 0)))
+              .min(bestFirst(near, used))
               .orElseThrow(() -> tooNear(copies, archives, apart.orElseThrow())));
     }
     if (!areApart(chosen, apart)) throw tooNear(copies, chosen, apart.orElseThrow());
     if (named.isEmpty())
       chosen.sort(Comparator.comparing(one -> isApart(one, storage, DATACENTER)));
     return List.copyOf(chosen);
+  }
+
+  /**
+   * The archive for one more copy of a volume, by the criteria of {@link #choose} (rule Q12).
+   *
+   * @param staying the copies that are reachable
+   * @param planned number of copies that each archive is about to get
+   */
+  Optional<String> another(
+      ProtectionRecord record,
+      List<String> staying,
+      List<String> candidates,
+      Map<String, Integer> planned) {
+    List<ServerRecord> near = new ArrayList<>(known(staying));
+    storages.stream().filter(one -> one.name().equals(record.storage())).forEach(near::add);
+    Map<String, Integer> used = volumesAtEach(record.volume());
+    planned.forEach((archive, count) -> used.merge(archive, count, Integer::sum));
+    return known(candidates).stream().min(bestFirst(near, used)).map(ServerRecord::name);
+  }
+
+  private Comparator<ServerRecord> bestFirst(List<ServerRecord> near, Map<String, Integer> used) {
+    return Comparator.comparing((ServerRecord one) -> unreachable.contains(one.name()))
+        .thenComparing(one -> isBeside(one, near, ServerRecord.NODE))
+        .thenComparing(one -> isBeside(one, near, RACK))
+        .thenComparing(one -> used.getOrDefault(one.name(), 0));
   }
 
   private List<ServerRecord> existing(String volume) {

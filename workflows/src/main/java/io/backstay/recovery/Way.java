@@ -33,6 +33,8 @@ public enum Way {
   // The following do not apply to a copy of a volume:
   /** Start a server without its previous files. */
   REPLACE,
+  /** Rebuild the missing shards in a pool of disks. */
+  REBUILD,
   /** An operator must do something that cannot be automated. */
   BY_HAND;
 
@@ -54,6 +56,7 @@ public enum Way {
           WAIT,
           HASH_BACKUP,
           FULL_BACKUP,
+          REBUILD,
           BY_HAND ->
           false;
     };

@@ -87,7 +87,7 @@ public final class Ways {
           isLog(Condition.OLD) ? with(Kind.SOURCE, "and this method needs that data") : keepOld();
       case RESTORE -> restore();
       case NOTHING_LEFT -> new Answer.Works(finding);
-      case REPLACE, BY_HAND -> NOT_FOR_THIS;
+      case REPLACE, REBUILD, BY_HAND -> NOT_FOR_THIS;
     };
   }
 

@@ -9,6 +9,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
+import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.RunPayloads;
 import io.grpc.StatusRuntimeException;
@@ -77,6 +78,8 @@ public final class BackstayWorker implements AutoCloseable {
   private final Schedules schedules;
   private final LateVolumes late;
   private final GapBackups gaps;
+  private final DamageRepairs repairs;
+  private final AutomaticCopies copies;
   private final Gate closing;
   private volatile boolean closed;
   private volatile boolean searchable;
@@ -103,6 +106,8 @@ public final class BackstayWorker implements AutoCloseable {
         new Schedules(new CatalogSchedules(servers), new TemporalSchedules(namespace, time), time);
     this.late = new LateVolumes(servers, registry, time);
     this.gaps = new GapBackups(servers, Runs.on(namespace, time)::start);
+    this.repairs = new DamageRepairs(servers, Runs.on(namespace, time)::start, time);
+    this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);
     this.factory = WorkerFactory.newInstance(client(), factoryOptions(time));
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
     Registration.workflows(worker);
@@ -160,10 +165,20 @@ public final class BackstayWorker implements AutoCloseable {
 
   private void work() {
     connect();
+    time.fork("watch the archives", this::watchArchives);
     boolean kept = true;
     try {
       do kept = keepSchedules(kept);
       while (!closing.await(kept ? SCHEDULES_EVERY : CONNECT_AGAIN_AFTER));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void watchArchives() {
+    try {
+      do copies.look();
+      while (!closing.await(AutomaticCopies.LOOK_EVERY));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -184,6 +199,7 @@ public final class BackstayWorker implements AutoCloseable {
       else schedules.reconcile();
       late.measure();
       gaps.begin();
+      repairs.begin();
       return true;
     } catch (RefusedException | IOException | RuntimeException e) {
       if (before && !closed)
@@ -263,6 +279,11 @@ public final class BackstayWorker implements AutoCloseable {
   /** Runs that were stuck at the last check, at most a minute ago. */
   public List<StuckRun> stuck() {
     return stuck;
+  }
+
+  /** The progress of new copies; empty if it is not known now. */
+  public Optional<NewCopyFacts> newCopies() {
+    return copies.facts();
   }
 
   /** Whether search attributes are set on runs; false until connected. */

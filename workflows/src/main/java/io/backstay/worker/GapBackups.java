@@ -24,17 +24,13 @@ final class GapBackups {
   private static final Logger LOG = LoggerFactory.getLogger(GapBackups.class);
 
   private final Servers servers;
-  private final Start start;
+  private final Starter start;
   private final Map<String, Gap> begun = new HashMap<>();
   private Map<String, Gap> found = Map.of();
 
-  GapBackups(Servers servers, Start start) {
+  GapBackups(Servers servers, Starter start) {
     this.servers = servers;
     this.start = start;
-  }
-
-  interface Start {
-    void run(HashBackup.Input input) throws RefusedException, IOException;
   }
 
   /**

@@ -13,6 +13,7 @@ import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionRequest;
 import io.temporal.api.workflowservice.v1.DescribeWorkflowExecutionResponse;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowException;
+import io.temporal.client.WorkflowNotFoundException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,6 +73,16 @@ record Rounds(Time time) implements RoundActivities {
       if (types.contains(run.getType().getName()))
         state(run).ifPresent(state -> runs.put(run.getExecution().getWorkflowId(), state));
     return runs;
+  }
+
+  @Override
+  public boolean terminate(String workflowId, String reason) {
+    try {
+      client().newUntypedWorkflowStub(workflowId).terminate(reason);
+      return true;
+    } catch (WorkflowNotFoundException e) {
+      return false;
+    }
   }
 
   /** Empty if the run has ended since it was listed. */

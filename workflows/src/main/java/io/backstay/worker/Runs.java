@@ -504,6 +504,14 @@ public final class Runs implements AutoCloseable {
         "listing runs", () -> new RunRows(temporal, namespace, time).list(volume, which, most));
   }
 
+  /** The workflow ids of the open runs of one type. A new run may appear with a short delay. */
+  List<String> openIds(String workflowType) throws UnreachableException {
+    return called("listing runs", () -> new RunRows(temporal, namespace, time).open()).stream()
+        .filter(run -> run.getType().getName().equals(workflowType))
+        .map(run -> run.getExecution().getWorkflowId())
+        .toList();
+  }
+
   /** The runs with a workflow id, newest first. A new run may appear with a short delay. */
   public List<RunRow> under(String workflowId, int most) throws UnreachableException {
     return called(

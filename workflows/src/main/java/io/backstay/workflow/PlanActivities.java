@@ -8,6 +8,8 @@ import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
 import io.backstay.policy.HealPlan;
+import io.backstay.policy.NewCopiesPlan;
+import io.backstay.policy.NewCopyPlan;
 import io.backstay.policy.PointPlan;
 import io.backstay.policy.RaftPlan;
 import io.backstay.policy.RecoveryPlan;
@@ -15,6 +17,7 @@ import io.backstay.policy.ReplicatePlan;
 import io.backstay.policy.ResizePlan;
 import io.backstay.policy.RestorePlan;
 import io.backstay.policy.RestoreSourcePlan;
+import io.backstay.policy.ScrubPlan;
 import io.backstay.policy.SetVolumePlan;
 import io.backstay.policy.SnapshotPlan;
 import io.backstay.policy.StandbyPlan;
@@ -52,6 +55,12 @@ public interface PlanActivities {
 
   @ActivityMethod(name = "PlanDrainVolume")
   DrainPlan drainVolume(DrainVolume.Input input);
+
+  @ActivityMethod(name = "PlanNewCopies")
+  NewCopiesPlan newCopies(NewCopies.Input input);
+
+  @ActivityMethod(name = "PlanNewCopy")
+  NewCopyPlan newCopy(NewCopy.Input input);
 
   /**
    * @param hasWaited whether the run has waited long enough for unreachable servers (rule P7)
@@ -101,6 +110,9 @@ public interface PlanActivities {
 
   @ActivityMethod(name = "PlanHeal")
   HealPlan heal(Heal.Input input);
+
+  @ActivityMethod(name = "PlanScrub")
+  ScrubPlan scrub(VerifyAll.Input input);
 
   @ActivityMethod(name = "PlanAddVolume")
   AddVolumePlan addVolume(AddVolume.Input input, String run);

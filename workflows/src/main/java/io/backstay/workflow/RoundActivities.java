@@ -6,7 +6,7 @@ import io.temporal.activity.ActivityMethod;
 import java.util.List;
 import java.util.Map;
 
-/** What a {@link ForEachVolume} needs to know about other runs (rule G7). */
+/** Requests to Temporal about other runs (rules G7, Q12). */
 @ActivityInterface
 public interface RoundActivities {
   /**
@@ -27,4 +27,8 @@ public interface RoundActivities {
   /** The open runs of these workflow types, by workflow id. */
   @ActivityMethod(name = "FindOpenRuns")
   Map<String, Turns.State> openRuns(List<String> types);
+
+  /** Terminates a run without any cleanup. Returns false if it had already ended. */
+  @ActivityMethod(name = "TerminateRun")
+  boolean terminate(String workflowId, String reason);
 }

@@ -22,6 +22,7 @@ final class RunNotes {
   private Order order;
   private String child;
   private String alarm;
+  private RunStatus.Share share;
   private long stepBegan;
   private Optional<StepNews> news = Optional.empty();
 
@@ -51,6 +52,11 @@ final class RunNotes {
     stepBegan = Workflow.currentTimeMillis();
     news = Optional.empty();
     show();
+  }
+
+  /** Makes the following steps a part of one progress for the whole run. */
+  void share(RunStatus.Share next) {
+    share = next;
   }
 
   /** Records a progress update for the current step. Only the latest update is kept. */
@@ -101,7 +107,8 @@ final class RunNotes {
         order == null ? null : order.operation(),
         child,
         alarm,
-        news.map(StepNews::waiting).orElse(null));
+        news.map(StepNews::waiting).orElse(null),
+        share);
   }
 
   private void show() {

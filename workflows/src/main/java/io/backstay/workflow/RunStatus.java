@@ -14,6 +14,8 @@ import io.backstay.model.OperationKind;
  * @param child id of the run that this one waits for; null if there is none
  * @param alarm present if there is no progress
  * @param waiting what the run is waiting for, why, and since when; null if the run is not waiting
+ * @param share the step's part of the bytes of the whole run; null if each operation has its own
+ *     progress
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record RunStatus(
@@ -25,4 +27,18 @@ public record RunStatus(
     String operation,
     String child,
     String alarm,
-    String waiting) {}
+    String waiting,
+    Share share) {
+  /**
+   * @param doneBytes the bytes of the earlier steps
+   * @param stepBytes the bytes of this step
+   */
+  public record Share(long doneBytes, long stepBytes, long totalBytes) {
+    /** The run's progress when the step's operation has got this far. */
+    public long doneAt(long done, long total) {
+      return total <= 0
+          ? doneBytes
+          : doneBytes + Math.round(stepBytes * Math.min(1, (double) done / total));
+    }
+  }
+}

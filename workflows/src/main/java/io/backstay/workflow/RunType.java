@@ -16,8 +16,10 @@ public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> w
       List.of(
           new RunType(AddVolume.Input.class, AddVolumeWorkflow.class),
           new RunType(Apply.Input.class, Apply.Workflow.class),
+          new RunType(ChangeDisk.Input.class, ChangeDisk.Workflow.class),
           new RunType(ChangePrimary.Input.class, ChangePrimary.Workflow.class),
           new RunType(ChangeStandby.Input.class, ChangeStandby.Workflow.class),
+          new RunType(CheckObjects.Input.class, CheckObjects.Workflow.class),
           new RunType(ClearVolume.Input.class, ClearVolumeWorkflow.class),
           new RunType(DeletePoint.Input.class, DeletePoint.Workflow.class),
           new RunType(Drain.Input.class, Drain.Workflow.class),
@@ -27,6 +29,8 @@ public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> w
           new RunType(HashBackup.Input.class, HashBackup.Workflow.class),
           new RunType(Heal.Input.class, Heal.Workflow.class),
           new RunType(Merge.Input.class, Merge.Workflow.class),
+          new RunType(NewCopies.Input.class, NewCopies.Workflow.class),
+          new RunType(NewCopy.Input.class, NewCopy.Workflow.class),
           new RunType(Recover.Input.class, RecoverWorkflow.class),
           new RunType(RecoverRaft.Input.class, RecoverRaftWorkflow.class),
           new RunType(Replicate.Input.class, Replicate.Workflow.class),
@@ -41,6 +45,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> w
           new RunType(SwitchTarget.Input.class, SwitchTarget.Workflow.class),
           new RunType(Synchronize.Input.class, Synchronize.Workflow.class),
           new RunType(Undelete.Input.class, Undelete.Workflow.class),
+          new RunType(VerifyAll.Input.class, VerifyAll.Workflow.class),
           new RunType(VerifyRestore.Input.class, VerifyRestore.Workflow.class),
           new RunType(VerifySource.Input.class, VerifySource.Workflow.class));
 

@@ -2,11 +2,8 @@ package io.backstay.workflow;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.Signed;
-import io.backstay.policy.SynchronizePlan;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
-import java.util.List;
 import java.util.Objects;
 
 /**
@@ -70,7 +67,7 @@ public interface Synchronize extends Run {
   @WorkflowMethod(name = "Synchronize")
   Result run(Input input);
 
-  /** Replicates, writes the record, takes a snapshot, and replicates up to it (rule R5). */
+  /** One change: see {@link Synchronizing}. */
   final class Workflow extends StepwiseRun implements Synchronize {
     public Workflow() {
       super(OperationKind.SYNCHRONIZE);
@@ -81,48 +78,10 @@ public interface Synchronize extends Run {
       steps.begin(input);
       // Checks first, so that an impossible request is refused before any data is sent.
       steps.plan(choices -> choices.synchronize(input));
-      Result result = input.stop() ? stopped(input) : begun(input);
+      Synchronizing change = new Synchronizing(steps, input, null);
+      Result result = input.stop() ? change.stop() : change.start();
       steps.notes().over();
       return result;
-    }
-
-    private Result stopped(Input input) {
-      SynchronizePlan plan = changed(input);
-      return new Result(plan.volume(), plan.archive(), false, plan.record().version(), null, 0);
-    }
-
-    private Result begun(Input input) {
-      var copy =
-          new Replicate.Input(input.volume(), input.archive(), null, input.rateLimit(), null);
-      Replicating replicating = new Replicating(steps, copy);
-      long before = replicating.run("replicate").bytesSent();
-      SynchronizePlan plan = changed(input);
-      steps.prove(plan.record(), List.of(plan.primary()), "snapshot");
-      Replicate.Result last = replicating.run("replicate-again");
-      return new Result(
-          plan.volume(),
-          plan.archive(),
-          true,
-          plan.record().version(),
-          last.gid(),
-          before + last.bytesSent());
-    }
-
-    private SynchronizePlan changed(Input input) {
-      return steps.reserved(
-          OperationKind.SET_VOLUME,
-          epoch -> {
-            SynchronizePlan plan = steps.plan(choices -> choices.synchronize(input));
-            Signed signed = steps.writeRecord(epoch, plan.record());
-            for (String server : List.of(plan.primary(), plan.storage()))
-              steps.tell(
-                  server,
-                  "copies/" + server,
-                  epoch,
-                  signed,
-                  "which archives receive the log of " + plan.volume());
-            return plan;
-          });
     }
   }
 }

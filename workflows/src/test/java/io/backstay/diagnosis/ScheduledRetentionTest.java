@@ -69,7 +69,8 @@ class ScheduledRetentionTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            retention);
+            retention,
+            Optional.empty());
     return new Reply.VolumeFacts(
         volume,
         VolumeKind.PLAIN,

@@ -59,6 +59,7 @@ class FullBackupTest {
                 started.run().runId() + "/full-backup",
                 null,
                 null,
+                null,
                 null));
     group.servers.resume();
     group.completed(started, FullBackup.Result.class);

@@ -15,6 +15,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.RunInput;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +39,7 @@ class GapBackupsTest {
           .log(Optional.of(Brief.logPlan("/dev/l", 1 << 30, 1 << 26)))
           .build();
 
-  private final List<HashBackup.Input> begun = new ArrayList<>();
+  private final List<RunInput<?>> begun = new ArrayList<>();
   private final GapBackups gaps = new GapBackups(new Answers(), begun::add);
   private int session = 1;
   private boolean isProtected = true;

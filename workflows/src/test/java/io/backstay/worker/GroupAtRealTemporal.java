@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
 
 /** A group in memory whose worker uses a real Temporal server, with its own namespace. */
 final class GroupAtRealTemporal implements AutoCloseable {
-  private final QuickTime time = new QuickTime();
+  final QuickTime time = new QuickTime();
   final MemoryServers servers = new MemoryServers(time);
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   final Runs runs;

@@ -10,6 +10,7 @@ import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
 import io.backstay.wire.UnreachableException;
+import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Restore;
 import io.backstay.workflow.RunInput;
 import io.temporal.testing.TestWorkflowEnvironment;
@@ -22,6 +23,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Gatherers;
 import org.junit.jupiter.api.Test;
@@ -75,6 +77,12 @@ class InterruptionTest {
       Interruption nothing = (_, _, _) -> {};
       group.servers.interrupt(
           moment == Moment.BEFORE ? at : nothing, moment == Moment.AFTER ? at : nothing);
+    }
+
+    void awaitInterruption(CountDownLatch interrupted) throws InterruptedException {
+      assertThat(interrupted.await(TestGroup.LONG_ENOUGH.toSeconds(), TimeUnit.SECONDS))
+          .as("%s reaches its call; it made %s", name, group.servers.journal())
+          .isTrue();
     }
 
     Outcome run() throws UnreachableException, RefusedException {
@@ -141,6 +149,13 @@ class InterruptionTest {
     try (Attempt attempt = new Attempt(temporal, scenario, scenario + "-undisturbed")) {
       attempt.group.startWorker();
       attempt.assertDone(attempt.run());
+      // Its hash backup outlives the run, so the count would depend on timing.
+      if (scenario.equals(Scenario.RESTORE_SOURCE))
+        attempt.group.await(
+            new Started(
+                new RunKey(new HashBackup.Input("log0", null, null).workflowId(), ""),
+                Started.How.STARTED,
+                ""));
       return attempt.group.servers.calls();
     }
   }
@@ -224,7 +239,7 @@ class InterruptionTest {
                 throw new UnreachableException("the worker died asking " + server, null);
               });
           Started started = attempt.group.begin(attempt.scenario.input());
-          dead.await();
+          attempt.awaitInterruption(dead);
           attempt.group.startWorker();
           attempt.assertDone(attempt.group.await(started));
           attempt.assertNothingWasCancelled();
@@ -310,7 +325,7 @@ class InterruptionTest {
                 reached.countDown();
               });
           Started started = attempt.group.begin(attempt.scenario.input());
-          reached.await();
+          attempt.awaitInterruption(reached);
           assertThat(attempt.group.await(started)).isInstanceOf(Outcome.Terminated.class);
           attempt.assertRepaired(attempt.again());
         });

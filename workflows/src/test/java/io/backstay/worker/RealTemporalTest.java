@@ -15,6 +15,7 @@ import io.backstay.twin.Slow;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.NewCopies;
 import io.backstay.workflow.Recover;
 import io.backstay.workflow.VerifyRestore;
 import io.temporal.api.common.v1.WorkflowExecution;
@@ -306,6 +307,32 @@ class RealTemporalTest {
           .as(history)
           .hasSize(2);
       assertThat(group.servers.isSteady()).isTrue();
+    }
+  }
+
+  /** The test server does not tell a parent that its child was terminated. */
+  @Extra
+  @Test
+  void aNewCopyOnAnArchiveThatIsLostTooGivesWayToAnother() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repair")) {
+      List.of("a1", "a2", "a3").forEach(group.servers::addArchive);
+      group.servers.protect(group.servers.recordAt("c0", "vol0").orElseThrow().withReplica("a1"));
+      group.servers.stop("a1");
+      group.servers.holdStill();
+      var all = new NewCopies.Input(null, null);
+      RunKey first = group.runs.start(all).run();
+      group.until(() ->
+          group.worker().newCopies().filter(facts -> !facts.inFlight().isEmpty()).isPresent());
+
+      group.servers.stop("a2");
+      group.time.jump(AutomaticCopies.STALLED_AFTER);
+
+      assertThat(((Outcome.Completed) group.await(first)).as(NewCopies.Result.class).failed())
+          .containsOnlyKeys("vol0");
+      group.servers.resume();
+      group.await(group.runs.start(all).run());
+      assertThat(group.servers.recordAt("c0", "vol0").orElseThrow().substitutes())
+          .containsExactly("a2", "a3");
     }
   }
 

@@ -4,13 +4,17 @@ import io.backstay.activity.DqliteDirectories;
 import io.backstay.activity.MemoryServers;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
+import io.backstay.model.PoolWork;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.Apply;
+import io.backstay.workflow.ChangeDisk;
 import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.ClearVolume;
 import io.backstay.workflow.DeletePoint;
 import io.backstay.workflow.Drain;
@@ -21,6 +25,8 @@ import io.backstay.workflow.Grants;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
 import io.backstay.workflow.Merge;
+import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.NewCopy;
 import io.backstay.workflow.Recover;
 import io.backstay.workflow.RecoverRaft;
 import io.backstay.workflow.Replicate;
@@ -36,6 +42,7 @@ import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
 import io.backstay.workflow.Undelete;
+import io.backstay.workflow.VerifyAll;
 import io.backstay.workflow.VerifyRestore;
 import io.backstay.workflow.VerifySource;
 import java.nio.file.Path;
@@ -119,6 +126,13 @@ record Scenario(
           new Heal.Input("log0", null, "a1"),
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
+
+  static final Scenario VERIFY_ALL =
+      new Scenario(
+          "verify-all",
+          new VerifyAll.Input("vol0", null),
+          servers -> servers.points("vol0").size() == 2,
+          servers -> servers.points("vol0").size() == 2);
 
   static final Scenario ADD_VOLUME =
       new Scenario(
@@ -279,6 +293,26 @@ record Scenario(
           servers -> hasLeft(servers, "log0"),
           servers -> servers.isAt("a0", "log0"));
 
+  static final Scenario NEW_COPIES =
+      new Scenario(
+          "new-copies",
+          new NewCopies.Input(List.of("log0"), null),
+          Scenario::hasSubstitute,
+          servers -> servers.isAt("a0", "log0"));
+
+  static final Scenario NEW_COPY =
+      new Scenario(
+          "new-copy",
+          new NewCopy.Input("log0", "a0", "a2", null),
+          Scenario::hasSubstitute,
+          servers -> servers.isAt("a0", "log0"));
+
+  private static boolean hasSubstitute(MemoryServers servers) {
+    ProtectionRecord record = servers.recordAt("s0", "log0").orElseThrow();
+    return record.archives().equals(List.of("a0", "a1", "a2"))
+        && record.substitutes().equals(List.of("a2"));
+  }
+
   /** The log was full. */
   static final Scenario RECOVER =
       new Scenario(
@@ -312,6 +346,17 @@ record Scenario(
           servers -> servers.points("log0").size() == 4,
           servers -> servers.points("log0").size() == 4);
 
+  static final Scenario CHANGE_DISK =
+      new Scenario(
+          "change-disk",
+          new ChangeDisk.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null),
+          _ -> true,
+          _ -> true);
+
+  static final Scenario CHECK_OBJECTS =
+      new Scenario(
+          "check-objects", new CheckObjects.Input("a0", "vol0", null), _ -> true, _ -> true);
+
   static final Path RAFT_NODES = Path.of(System.getProperty("java.io.tmpdir"), "backstay-recorded");
 
   /** Two directories on this host; a person has to approve the recovery. */
@@ -323,7 +368,7 @@ record Scenario(
           _ -> true);
 
   static final List<Scenario> WITH_CHILDREN =
-      List.of(FOR_EACH_VOLUME, DRAIN, DRAIN_VOLUME, RESTORE_SOURCE, RECOVER);
+      List.of(FOR_EACH_VOLUME, DRAIN, DRAIN_VOLUME, NEW_COPIES, RESTORE_SOURCE, RECOVER);
 
   static final List<Scenario> ALL =
       List.of(
@@ -334,7 +379,10 @@ record Scenario(
           VERIFY,
           VERIFY_SOURCE,
           RESTORE_DRILL,
+          VERIFY_ALL,
           HEAL,
+          CHANGE_DISK,
+          CHECK_OBJECTS,
           ADD_VOLUME,
           CLEAR_VOLUME,
           UNDELETE,
@@ -355,6 +403,8 @@ record Scenario(
           FOR_EACH_VOLUME,
           DRAIN,
           DRAIN_VOLUME,
+          NEW_COPIES,
+          NEW_COPY,
           RECOVER);
 
   @Override

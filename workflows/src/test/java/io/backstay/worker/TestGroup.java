@@ -19,6 +19,8 @@ import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.Drain;
 import io.backstay.workflow.DrainVolume;
 import io.backstay.workflow.Heal;
+import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.NewCopy;
 import io.backstay.workflow.Recover;
 import io.backstay.workflow.Replicate;
 import io.backstay.workflow.RunInput;
@@ -118,9 +120,17 @@ final class TestGroup implements AutoCloseable {
     if (input instanceof SwitchTarget.Input change) addStandby(change);
     if (input instanceof Drain.Input drain) servers.addArchive(drain.to());
     if (input instanceof DrainVolume.Input drain) servers.addArchive(drain.to());
+    if (input instanceof NewCopies.Input || input instanceof NewCopy.Input) loseCopy();
     if (input instanceof Recover.Input recover)
       servers.giveUpLog(recover.volume(), 7, Instant.now());
     return runs.start(input);
+  }
+
+  /** The second copy of log0 is on a1, which is down; a2 has no copy. */
+  private void loseCopy() {
+    addCopy(new ChangePrimary.Input("log0", "a1", null));
+    servers.addArchive("a2");
+    servers.stop("a1");
   }
 
   /** The storage serves the volume too. */

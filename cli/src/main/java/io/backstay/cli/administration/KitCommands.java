@@ -195,7 +195,7 @@ public final class KitCommands {
       boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
       boolean takesOver = TakeOver.isPossible(shell.layout());
       if (isNewPlace || takesOver)
-        new CopiesElsewhere(shell.time()).fetch(newest.kit(), shell.layout());
+        new CopiesElsewhere(shell.time()).fetch(newest.kit(), newest.path(), shell.layout());
       RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
       RecoveryKit kit = since.outOf(newest.kit());
       int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);

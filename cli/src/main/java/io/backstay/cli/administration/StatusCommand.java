@@ -8,6 +8,7 @@ import io.backstay.client.connection.Failure;
 import io.backstay.client.status.Health;
 import io.backstay.client.status.Hops;
 import io.backstay.client.status.ServerDisk;
+import io.backstay.client.status.ServerPool;
 import io.backstay.client.status.StatusReport;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.LocalGroup;
@@ -27,6 +28,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -134,6 +138,10 @@ public final class StatusCommand extends ShellCommand {
     StringBuilder text = new StringBuilder();
     text.append("group ").append(report.group()).append(" in ").append(report.directory());
     text.append("\n\n").append(servers(report));
+    for (StatusReport.Server server : report.servers())
+      server
+          .pool()
+          .ifPresent(pool -> text.append("\n").append(new ServerPool(server.name(), pool).line()));
     if (!RestartServerCommand.outdated(report).isEmpty())
       text.append(
           "\nthis command is version %s; to restart servers that are on a different version, run this on their hosts: backstay server restart"
@@ -149,6 +157,7 @@ public final class StatusCommand extends ShellCommand {
     if (!temporal.uiUrl().isEmpty()) text.append(", web UI ").append(temporal.uiUrl());
     text.append("\n\n")
         .append(report.volumes().size() > rowsMax ? summary(report) : volumes(report));
+    scrubs(report).ifPresent(line -> text.append("\n\n").append(line));
     int deleted = report.deleted().size();
     report.deleted().stream()
         .limit(DELETED_MAX)
@@ -159,6 +168,22 @@ public final class StatusCommand extends ShellCommand {
     if (!operations.isEmpty()) text.append("\n\n").append(String.join("\n", operations));
     if (text.indexOf("\n! ") >= 0) text.append("\n\nnext: backstay doctor");
     return text.toString();
+  }
+
+  /** Such as "scrub, age of the oldest unread byte: a0 3 d, a1 5 h". */
+  private static Optional<String> scrubs(StatusReport report) {
+    Map<String, Instant> oldest = new TreeMap<>();
+    report.volumes().stream()
+        .flatMap(StatusCommand::copies)
+        .forEach(copy ->
+            copy.unreadSince()
+                .ifPresent(since ->
+                    oldest.merge(copy.server(), since, BinaryOperator.minBy(Instant::compareTo))));
+    if (oldest.isEmpty()) return Optional.empty();
+    StringJoiner line = new StringJoiner(", ", "scrub, age of the oldest unread byte: ", "");
+    oldest.forEach((archive, since) ->
+        line.add(archive + " " + DurationText.text(Duration.between(since, report.time()))));
+    return Optional.of(line.toString());
   }
 
   private static String words(Recoverable one) {

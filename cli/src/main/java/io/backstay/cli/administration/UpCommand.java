@@ -1,6 +1,7 @@
 package io.backstay.cli.administration;
 
 import io.backstay.cli.command.ConsoleAddressOptions;
+import io.backstay.cli.command.PoolOptions;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.group.GroupFile;
@@ -27,6 +28,7 @@ import picocli.CommandLine.Option;
     footer = {
       "  backstay up --dir /srv/backstay",
       "  backstay up --storages 2 --proxies 2 --archives 2",
+      "  backstay up --disks /mnt/d1,/mnt/d2,/mnt/d3,/mnt/d4,/mnt/d5,/mnt/d6",
       "  backstay up --console-url https://backup.example.org"
     })
 public final class UpCommand extends ShellCommand {
@@ -85,6 +87,7 @@ public final class UpCommand extends ShellCommand {
   private String listen = Hosts.EVERYWHERE;
 
   @Mixin private ConsoleAddressOptions console;
+  @Mixin private PoolOptions pool;
 
   @Option(
       names = "--label",
@@ -134,7 +137,8 @@ public final class UpCommand extends ShellCommand {
             test,
             address,
             listen,
-            console.options());
+            console.options(),
+            pool.options());
     GroupFile file = shell.localGroup().up(options, replaced, shell::note);
     StatusReport report = shell.localGroup().client(file).status().report();
     double seconds = (shell.time().nanos() - begun) / 1e9;

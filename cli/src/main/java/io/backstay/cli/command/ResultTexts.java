@@ -13,8 +13,10 @@ import io.backstay.policy.DurationText;
 import io.backstay.policy.PointSource;
 import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.Apply;
+import io.backstay.workflow.ChangeDisk;
 import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.ClearVolume;
 import io.backstay.workflow.DeletePoint;
 import io.backstay.workflow.Drain;
@@ -23,6 +25,8 @@ import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
 import io.backstay.workflow.Merge;
+import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.NewCopy;
 import io.backstay.workflow.Recover;
 import io.backstay.workflow.RecoverRaft;
 import io.backstay.workflow.Replicate;
@@ -37,11 +41,13 @@ import io.backstay.workflow.Snapshot;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
 import io.backstay.workflow.Undelete;
+import io.backstay.workflow.VerifyAll;
 import io.backstay.workflow.VerifyRestore;
 import io.backstay.workflow.VerifySource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -64,6 +70,8 @@ public final class ResultTexts {
                       r.pointsDestroyed(),
                       bytes(r.bytesFreed()),
                       seconds(r.seconds()));
+          case ChangeDisk.Result r -> PoolText.of(r);
+          case CheckObjects.Result r -> PoolText.of(r);
           case ChangePrimary.Result r -> text(r);
           case ChangeStandby.Result r when r.removed() ->
               "%s: %s is no longer a standby%s"
@@ -80,6 +88,11 @@ public final class ResultTexts {
                   .formatted(r.volume(), r.gid(), time(r.recoverableUntil()));
           case Drain.Result r -> text(r);
           case ForEachVolume.Result r -> text(r);
+          case NewCopies.Result r -> text(r);
+          case NewCopy.Result r when r.copied() ->
+              "%s: %s has a new copy".formatted(r.volume(), r.to());
+          case NewCopy.Result r ->
+              "%s: no new copy was made%s".formatted(r.volume(), optional(": %s", r.waiting()));
           case FullBackup.Result r ->
               "%s: gid %d is restorable; it contains the volume as of %s (%s read, %s sent, %s%s)"
                   .formatted(
@@ -191,6 +204,7 @@ public final class ResultTexts {
                           ? r.storage() + " has recovered the volume's data"
                           : "the volume's data on %s could not be recovered: %s"
                               .formatted(r.storage(), r.trouble()));
+          case VerifyAll.Result r -> text(r);
           case VerifyRestore.Result r ->
               "%s: gid %d (%s%s) is intact, %s compared, %s"
                   .formatted(
@@ -276,6 +290,32 @@ public final class ResultTexts {
             ? "no volumes depend on %1$s; next: backstay server remove %1$s".formatted(r.server())
             : "repeat the command to move the remaining volumes");
     return String.join("\n", lines);
+  }
+
+  private static String text(VerifyAll.Result r) {
+    List<String> lines = new ArrayList<>();
+    r.healed().forEach(one -> lines.add("healed: " + one));
+    String repaired =
+        r.repaired() == 0 ? "" : r.repaired() + " places repaired from second copies or parity, ";
+    lines.add(
+        "no damage %s in %d %s (%s read, %s%s)"
+            .formatted(
+                r.healed().isEmpty() && r.repaired() == 0 ? "found" : "remains",
+                r.copies(),
+                r.copies() == 1 ? "copy" : "copies",
+                bytes(r.bytesRead()),
+                repaired,
+                seconds(r.seconds())));
+    return String.join("\n", lines);
+  }
+
+  private static String text(NewCopies.Result r) {
+    List<String> lines = new ArrayList<>();
+    if (!r.copied().isEmpty())
+      lines.add("made a new copy of " + names(r.copied().stream().sorted().toList()));
+    for (Map<String, String> reasons : List.of(r.waiting(), r.failed()))
+      reasons.forEach((volume, why) -> lines.add("! %s: %s".formatted(volume, why)));
+    return lines.isEmpty() ? "no new copies are needed" : String.join("\n", lines);
   }
 
   private static String text(ForEachVolume.Result r) {

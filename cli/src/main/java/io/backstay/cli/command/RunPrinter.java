@@ -5,9 +5,13 @@ import io.backstay.client.connection.Failure;
 import io.backstay.client.run.Completed;
 import io.backstay.client.run.Follower;
 import io.backstay.client.run.RunHandle;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.worker.RunKey;
+import io.backstay.workflow.ChangeDisk;
+import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.Drain;
+import io.backstay.workflow.NewCopies;
 import io.backstay.workflow.VerifySource;
 import java.io.IOException;
 
@@ -55,7 +59,14 @@ public record RunPrinter(Shell shell) implements Follower {
         .object(run, () -> ResultTexts.of(run.result()).orElse(run.workflowId() + " completed"));
     return switch (run.result()) {
       case VerifySource.Result result when !result.proven() -> Failure.EXIT_PARTIAL;
+      case NewCopies.Result result when !result.failed().isEmpty() || !result.waiting().isEmpty() ->
+          Failure.EXIT_PARTIAL;
       case Drain.Result result when !result.failed().isEmpty() -> Failure.EXIT_PARTIAL;
+      case ChangeDisk.Result result when result.pool().lostFiles() > 0 ->
+          RefusalCode.CORRUPT.exitCode();
+      case ChangeDisk.Result result when result.isPartial() -> Failure.EXIT_PARTIAL;
+      case CheckObjects.Result result when result.found().damaged() > 0 ->
+          RefusalCode.CORRUPT.exitCode();
       default -> 0;
     };
   }

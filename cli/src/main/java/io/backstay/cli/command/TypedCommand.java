@@ -40,7 +40,7 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
 
   /** Read-only subcommands, as in "volume list". */
   private static final Set<String> ASKING =
-      Set.of("list", "show", "plan", "wait", "report", "check", "inspect");
+      Set.of("list", "status", "show", "plan", "wait", "report", "check", "inspect");
 
   private static final Set<String> HARMLESS_OPTIONS =
       Set.of("-h", "--help", "-V", "--version", "--dry-run", "--list");

@@ -3,6 +3,9 @@ package io.backstay.cli.doctor;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.status.DoctorReport;
+import io.backstay.device.Tools;
+import io.backstay.host.file.GuestFileSystems;
+import io.backstay.model.Role;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -30,6 +33,10 @@ public final class DoctorCommand extends ShellCommand {
   public Integer call() throws Exception {
     DoctorReport shown = shell.localGroup().diagnose(volume).report(shell.chosenDirectory());
     shell.output().object(shown, () -> DoctorText.of(shown));
+    // Only a note: backups and whole restores work without these programs.
+    if (shown.findings().isEmpty()
+        && shell.group().servers().stream().anyMatch(server -> server.role() == Role.ARCHIVE))
+      GuestFileSystems.obstacle(new Tools(shell.path())).ifPresent(shell::note);
     return shown.findings().isEmpty() ? 0 : Failure.EXIT_FINDINGS;
   }
 }

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
     name = "run",
     description = {
       "Repair what 'backstay doctor' finds: restart servers, then restore the protection of"
-          + " each volume, four at a time. Asks before any step that loses data.",
+          + " each volume, four at a time. Asks before any step that loses data. In a pool of disks, it adds initialized disks and speeds up the repair, but never gives up a disk.",
       "",
       "You can interrupt the command at any time: the work continues, and repeating the"
           + " command reattaches to the running recovery. At the end, the source is compared with"
@@ -80,20 +80,24 @@ public final class RecoverCommand extends ShellCommand {
     List<String> sent = repairs.sendAgain(found);
     repaired.addAll(sent);
     if (!sent.isEmpty()) found = afterSending();
+    PoolRepairs pools = new PoolRepairs(shell);
+    repaired.addAll(pools.start(found));
     List<Problem> problems = found.problems().stream().filter(Problem::isOfCopy).toList();
     List<Problem> left =
         found.problems().stream()
-            .filter(one -> !one.isOfCopy() && !isEndedRun(one, repaired))
+            .filter(
+                one -> !one.isOfCopy() && !isEndedRun(one, repaired) && !PoolRepairs.solves(one))
             .toList();
     for (Problem one : left)
       shell.output().say("not repaired: %s: %s".formatted(one.about(), Quantity.times(one.line())));
-    if (problems.isEmpty()) {
-      print(RecoveryClient.ServersRepaired.by(repaired), _ -> text(repaired, left));
-      return left.isEmpty() ? 0 : Failure.EXIT_FINDINGS;
-    }
-    int exit = recover(problems);
+    int exit = problems.isEmpty() ? 0 : recover(problems);
     if (exit != 0) return exit;
-    return (detach ? left : stillThere(left)).isEmpty() ? 0 : Failure.EXIT_FINDINGS;
+    if (!detach) pools.await();
+    boolean isDone =
+        !pools.hasFailed() && (detach || problems.isEmpty() ? left : stillThere(left)).isEmpty();
+    if (problems.isEmpty())
+      print(RecoveryClient.ServersRepaired.by(repaired), _ -> text(repaired, isDone));
+    return isDone ? 0 : Failure.EXIT_FINDINGS;
   }
 
   /** The worker takes up to a minute to notice that a run was ended. */
@@ -145,8 +149,8 @@ public final class RecoverCommand extends ShellCommand {
     }
   }
 
-  static String text(List<String> repaired, List<Problem> left) {
-    if (!left.isEmpty()) return "the remaining steps are manual; to see them: backstay doctor";
+  static String text(List<String> repaired, boolean isDone) {
+    if (!isDone) return "the remaining steps are manual; to see them: backstay doctor";
     return repaired.isEmpty()
         ? "nothing to do"
         : "the servers are working again, and no volumes need repair";

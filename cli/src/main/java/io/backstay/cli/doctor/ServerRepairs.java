@@ -61,6 +61,7 @@ record ServerRepairs(Shell shell, boolean agreed) {
         shell.output().say("to do there: " + problem.remedy().command());
         continue;
       }
+      if (problem.kind().isOfPool()) continue; // See PoolRepairs.
       if (problem.remedy().way() == Way.REPLACE && !agreed) agree(problem);
       for (Step step : problem.remedy().steps()) {
         if (step instanceof Step.Up up) replaced.addAll(up.replaced());
@@ -161,7 +162,12 @@ record ServerRepairs(Shell shell, boolean agreed) {
                 .waitFor();
         if (exit != 0) return Optional.of("exit code " + exit);
       }
-      case Step.Run _, Step.AcceptLoss _, Step.ByHand _, Step.OnHost _ ->
+      case Step.Run _,
+          Step.Disk _,
+          Step.StartRepair _,
+          Step.AcceptLoss _,
+          Step.ByHand _,
+          Step.OnHost _ ->
           throw new IllegalStateException(step + " is not a server repair step");
     }
     return Optional.empty();

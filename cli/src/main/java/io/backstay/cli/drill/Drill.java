@@ -3,10 +3,17 @@ package io.backstay.cli.drill;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.cli.harness.SteadyClient;
 import io.backstay.cli.harness.WrittenVolume;
+import io.backstay.device.LinuxMounts;
+import io.backstay.diagnosis.Problem;
+import io.backstay.model.PoolScheme;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -43,7 +50,10 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   Result run(DrillKind kind, String release)
       throws IOException, InterruptedException, RefusedException {
     say.accept("starting a group in " + group.directory());
-    group.up("--archives", "2");
+    if (kind == DrillKind.DISKS_LOST)
+      group.up(
+          "--archives", "2", "--test", "--disks", kind.server + "=" + String.join(",", disks()));
+    else group.up("--archives", "2");
     try (WrittenVolume volume =
         new WrittenVolume(group, VOLUME, sizeBytes, group.time().random())) {
       String size = Long.toString(sizeBytes);
@@ -67,10 +77,16 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
       client.pause();
       group.succeed("snapshot", "take", VOLUME);
     }
+    Optional<Long> degraded =
+        kind == DrillKind.DISKS_LOST
+            ? Optional.of(loseFirstDisk(kind.server, volume))
+            : Optional.empty();
     long failed = group.time().nanos();
-    fail(kind);
+    if (degraded.isPresent()) failDisk(kind.server, 1);
+    else fail(kind);
     group.awaitFindings(kind.finding, kinds -> kinds.contains(kind.finding));
     long found = group.time().nanos();
+    if (degraded.isPresent()) restoreWithoutDisks(kind.server, degraded.get(), volume);
     say.accept("doctor found %s; $ backstay recover run --yes".formatted(kind.finding));
     group.succeed("recover", "run", "--yes");
     group.awaitHealthy();
@@ -88,6 +104,52 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
         client.longestWaitSeconds(),
         sizeBytes,
         release);
+  }
+
+  /** Directories stand in for the disks, because mounting needs privileges. */
+  private List<String> disks() throws IOException {
+    List<String> disks = new ArrayList<>();
+    for (int i = 1; i <= PoolScheme.DEFAULT.shards(); i++)
+      disks.add(
+          Files.createDirectories(group.directory().resolveSibling("d" + i + LinuxMounts.STAND_IN))
+              .toString());
+    return disks;
+  }
+
+  /** Returns the gid of a point that the archive stored without that disk. */
+  private long loseFirstDisk(String archive, WrittenVolume volume)
+      throws IOException, InterruptedException, RefusedException {
+    failDisk(archive, 0);
+    group.awaitFindings(
+        "a missing disk", kinds -> kinds.contains(Problem.Kind.POOL_DISK_MISSING.word()));
+    volume.writer().client().awaitMore(WRITES);
+    long gid = volume.pauseAndSnapshot();
+    volume.awaitPoint(archive, gid);
+    return gid;
+  }
+
+  private void failDisk(String archive, int index) throws IOException, RefusedException {
+    String disk = disks().get(index);
+    say.accept("$ backstay test fail-disk %s %s".formatted(archive, disk));
+    group.succeed("test", "fail-disk", archive, disk, "--duration", "1h");
+  }
+
+  /** Afterwards the client writes again; its changes wait on the proxy until the disks return. */
+  private void restoreWithoutDisks(String archive, long gid, WrittenVolume volume)
+      throws IOException, InterruptedException, RefusedException {
+    volume.compare(archive, gid);
+    say.accept(archive + " restored every byte from its remaining four disks");
+    volume.writer().client().start();
+    volume.writer().client().awaitMore(WRITES);
+    say.accept("bringing the disks back: $ backstay test end");
+    group.succeed("test", "end");
+    group.awaitFindings(
+        "no missing disks",
+        kinds ->
+            !kinds.contains(Problem.Kind.POOL_RESTORE_ONLY.word())
+                && !kinds.contains(Problem.Kind.POOL_DISK_MISSING.word()));
+    // Their errors have made the disks suspect, and only an operator can clear that.
+    for (String disk : disks().subList(0, 2)) group.succeed("disk", "add", archive, disk);
   }
 
   /** Renames the files before killing the server, because the supervisor restarts it at once. */

@@ -44,7 +44,7 @@ import picocli.CommandLine.Spec;
           + " is not touched. Takes about two minutes.",
       "",
       "KIND is archive-lost, proxy-lost, catalog-lost, temporal-lost, metadata-lost (the"
-          + " storage server has no record of the volume), volume-lost (the volume's data is lost),"
+          + " storage server has no record of the volume), volume-lost (the volume's data is lost), disks-lost (two of the six disks of a pool fail, and return later),"
           + " 'all', or 'report' for the results of all drills.",
       "",
       "'restore' runs in your own group: the newest point of --volume is restored to a"

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** A failure that can be rehearsed: a server is killed, and loses some or all of its files. */
+/** A failure that can be rehearsed: a server loses some or all of its files. */
 enum DrillKind {
   ARCHIVE_LOST("a0", "servers/a0", "archive-lost"),
   PROXY_LOST("p0", "servers/p0", "proxy-lost"),
@@ -17,7 +17,9 @@ enum DrillKind {
   /** The storage loses the volume's metadata but keeps the data and the log. */
   METADATA_LOST("s0", "servers/s0/storage/volumes/drill/metadata", "storage-damaged"),
   /** The volume's data is lost. The client is paused, because its writes would be lost too. */
-  VOLUME_LOST("s0", "servers/s0/storage/volumes/drill/data", "storage-lost");
+  VOLUME_LOST("s0", "servers/s0/storage/volumes/drill/data", "storage-lost"),
+  /** Two of the six disks of a pool fail, and return later. No process is killed. */
+  DISKS_LOST("a0", "", "pool-restore-only");
 
   final String server;
 

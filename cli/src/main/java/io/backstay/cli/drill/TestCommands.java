@@ -10,12 +10,15 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.PoolFacts;
 import io.backstay.workflow.Span;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -77,7 +80,7 @@ public final class TestCommands {
         description = "Duration of the failure, such as 30s, 5m or 2h. Default: 1m.")
     private String duration;
 
-    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> servers)
+    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> servers, Optional<String> disk)
         throws IOException, InterruptedException, RefusedException {
       Duration length = Span.parse(duration);
       String attempted = "simulate %s of %s".formatted(kind.word(), String.join(" and ", servers));
@@ -88,11 +91,32 @@ public final class TestCommands {
                 .found("--duration " + duration)
                 .next("specify a duration such as 5m"));
       require(shell.group(), servers, attempted);
+      if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
       Instant now = shell.time().now().truncatedTo(ChronoUnit.SECONDS);
       SimulatedFailures failures = shell.layout().simulatedFailures();
-      failures.begin(new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1)));
+      failures.begin(
+          new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
       awaitSeen(shell);
       return Simulated.answer(shell);
+    }
+
+    private static void requireDisk(Shell shell, String archive, String path, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      List<String> disks =
+          shell.client().status().report().servers().stream()
+              .filter(server -> server.name().equals(archive))
+              .flatMap(server -> server.pool().stream())
+              .flatMap(pool -> pool.disks().stream().map(PoolFacts.Disk::path))
+              .toList();
+      if (!disks.contains(path))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "%s is not a disk of %s".formatted(path, archive))
+                .attempted(attempted)
+                .found(
+                    disks.isEmpty()
+                        ? archive + " has no pool of disks, or does not answer"
+                        : "its disks are " + String.join(", ", disks))
+                .next("specify a disk from 'backstay disk status', or leave out the path"));
     }
 
     private static void require(GroupFile group, List<String> servers, String attempted)
@@ -125,7 +149,7 @@ public final class TestCommands {
     private final Shell shell;
     private final SimulatedFailure.Kind kind;
 
-    @Parameters(paramLabel = "SERVER", description = "Name of the server.")
+    @Parameters(index = "0", paramLabel = "SERVER", description = "Name of the server.")
     private String server;
 
     @CommandLine.Mixin private Lasting lasting;
@@ -137,7 +161,11 @@ public final class TestCommands {
 
     @Override
     public Integer call() throws Exception {
-      return lasting.begin(shell, kind, List.of(server));
+      return lasting.begin(shell, kind, List.of(server), disk());
+    }
+
+    Optional<String> disk() {
+      return Optional.empty();
     }
   }
 
@@ -154,10 +182,24 @@ public final class TestCommands {
   @Command(
       name = "fail-disk",
       description =
-          "Make all reads and writes in a server's directory fail with I/O errors. Data that"
-              + " was already written is kept.",
-      footer = "  backstay test fail-disk a0 --duration 1m")
+          "Make all reads and writes in a server's directory, or on one disk of an archive's pool, fail with I/O errors. Data that was already written is kept.",
+      footer = {
+        "  backstay test fail-disk a0 --duration 1m",
+        "  backstay test fail-disk a0 /mnt/d3 --duration 5m"
+      })
   static final class FailDisk extends FailOne {
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = "Mount point of a disk of the pool. Default: the server's own directory.")
+    private Optional<Path> path = Optional.empty();
+
+    @Override
+    Optional<String> disk() {
+      return path.map(given -> given.toAbsolutePath().normalize().toString());
+    }
+
     FailDisk(Shell shell) {
       super(shell, SimulatedFailure.Kind.DISK);
     }
@@ -181,7 +223,7 @@ public final class TestCommands {
                 .attempted("simulate a partition")
                 .found(String.join(" ", servers))
                 .next("backstay test partition s0 p0"));
-      return lasting.begin(shell, SimulatedFailure.Kind.PARTITION, servers);
+      return lasting.begin(shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
     }
   }
 

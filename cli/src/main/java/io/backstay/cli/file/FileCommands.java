@@ -10,9 +10,11 @@ import io.backstay.client.connection.Failure;
 import io.backstay.client.file.Extraction.Copied;
 import io.backstay.client.file.FileClient;
 import io.backstay.client.point.FoundPoint;
+import io.backstay.device.LinuxDevices;
 import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
+import io.backstay.host.group.MachineFiles;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
 import java.io.IOException;
@@ -189,9 +191,16 @@ public final class FileCommands {
     @Override
     public Integer call() throws Exception {
       String wanted = GuestPaths.normal(path);
+      Path directory = to.toAbsolutePath().normalize();
+      // The directory itself may contain Backstay's directories; only the copy must be outside
+      // them.
+      String copy =
+          directory
+              + "/"
+              + (wanted.isEmpty() ? place.volume : wanted.substring(wanted.lastIndexOf('/') + 1));
+      MachineFiles.requireUnused(copy, new LinuxDevices(shell.time()));
       FoundPoint point = place.find(shell);
-      FileClient.Got found =
-          shell.client().files().get(point, place.partition, path, to.toAbsolutePath().normalize());
+      FileClient.Got found = shell.client().files().get(point, place.partition, path, directory);
       if (found.repaired())
         shell
             .output()

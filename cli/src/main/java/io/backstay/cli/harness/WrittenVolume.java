@@ -73,8 +73,7 @@ public class WrittenVolume implements AutoCloseable {
   /** Restores the current state from each archive and compares every byte. Pauses the client. */
   public void compareCopies(Consumer<String> say)
       throws IOException, InterruptedException, RefusedException {
-    writer.client().pause();
-    long gid = group.succeed("snapshot", "take", name).path("gid").asLong();
+    long gid = pauseAndSnapshot();
     for (JsonNode archive : show().path("archives")) {
       awaitPoint(archive.asText(), gid);
       compare(archive.asText(), gid);
@@ -82,7 +81,13 @@ public class WrittenVolume implements AutoCloseable {
     }
   }
 
-  private void awaitPoint(String archive, long gid) throws InterruptedException, RefusedException {
+  /** Pauses the client, and returns the gid of the state that it has written. */
+  public long pauseAndSnapshot() throws IOException, InterruptedException, RefusedException {
+    writer.client().pause();
+    return group.succeed("snapshot", "take", name).path("gid").asLong();
+  }
+
+  public void awaitPoint(String archive, long gid) throws InterruptedException, RefusedException {
     long until = group.time().nanos() + COPIED_WITHIN.toNanos();
     while (true) {
       Answer points = group.ask("point", "list", name, "--archive", archive);
@@ -93,7 +98,8 @@ public class WrittenVolume implements AutoCloseable {
     }
   }
 
-  private void compare(String archive, long gid) throws IOException, RefusedException {
+  /** Restores a point and compares every byte. The client must not have written since. */
+  public void compare(String archive, long gid) throws IOException, RefusedException {
     Path restored = group.directory().resolveSibling("%s-%s.img".formatted(name, archive));
     String[] line = {
       "restore", name, "--gid", "" + gid, "--archive", archive, "--to", "" + restored

@@ -3,16 +3,22 @@ package io.backstay.cli.host;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.authority.Pem;
 import io.backstay.cli.command.ConsoleAddressOptions;
+import io.backstay.cli.command.PoolOptions;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.Failure;
 import io.backstay.device.FileDirectory;
+import io.backstay.device.LinuxMounts;
 import io.backstay.device.SmallFile;
+import io.backstay.device.Tools;
 import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.DiskOptions;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Hosts;
 import io.backstay.host.group.KitCopies;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.NewPools;
+import io.backstay.host.group.Roster;
 import io.backstay.host.join.InvitationLine;
 import io.backstay.host.join.JoinAnswer;
 import io.backstay.host.join.JoinChannel;
@@ -82,6 +88,7 @@ public final class JoinCommand extends ShellCommand {
   private String listen = Hosts.EVERYWHERE;
 
   @Mixin private ConsoleAddressOptions console;
+  @Mixin private PoolOptions pool;
 
   /**
    * @param unreached the connections that failed, each with its reason
@@ -98,6 +105,15 @@ public final class JoinCommand extends ShellCommand {
     Layout layout = shell.layout();
     Optional<GroupFile> present = present(layout);
     if (present.isPresent()) requireMeant(present.get(), invitation, layout);
+    DiskOptions disks = pool.options();
+    // Check the disks before the first request, which binds the invitation to this host.
+    NewPools pools =
+        NewPools.plan(
+            layout,
+            Roster.named(Role.ARCHIVE, invitation.servers()),
+            disks,
+            new LinuxMounts(new Tools("")));
+    if (present.isPresent()) pools.create(present.get(), shell.time());
     layout.make();
     JoinRequest request = request(invitation, layout, present);
     JoinAnswer.Welcome welcome = ask(invitation, request).welcome().orElseThrow();
@@ -111,7 +127,7 @@ public final class JoinCommand extends ShellCommand {
     Group group = shell.localGroup().processes();
     group.join(joined, shell::note);
     try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
-      group.up(GroupOptions.DEFAULT.with(console.options()), connection, shell::note);
+      group.up(GroupOptions.DEFAULT.with(console.options()).with(disks), connection, shell::note);
       byte[] kit = Base64.getDecoder().decode(welcome.kit());
       for (ServerRecord server : welcome.own())
         if (server.role() == Role.ARCHIVE) KitCopies.store(layout, server.name(), kit);

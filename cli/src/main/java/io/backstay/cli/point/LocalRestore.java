@@ -8,6 +8,8 @@ import io.backstay.client.file.ImageFile;
 import io.backstay.client.point.FoundPoint;
 import io.backstay.client.point.RestoreEffect;
 import io.backstay.client.run.Completed;
+import io.backstay.device.LinuxDevices;
+import io.backstay.host.group.MachineFiles;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ChosenPoint;
@@ -51,6 +53,7 @@ record LocalRestore(Shell shell, FoundPoint point, String node, Path path) {
 
   void run(ImageFile.Existing existing, long bytesPerSecondMax)
       throws RefusedException, IOException, InterruptedException {
+    MachineFiles.requireUnused(path.toString(), new LinuxDevices(shell.time()));
     long began = shell.time().nanos();
     long sizeBytes = point.chosen().point().sizeBytes();
     long written;

@@ -1,13 +1,17 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.status.ServerPool;
+import io.backstay.wire.PoolFacts;
+import io.backstay.workflow.VerifyAll;
 import io.backstay.workflow.VerifyRestore;
 import io.backstay.workflow.VerifySource;
 import io.backstay.workflow.WhichPoint;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** {@code verify}: reads a point as a restore would, and verifies all checksums. */
 @Command(
@@ -15,14 +19,21 @@ import picocli.CommandLine.Option;
     description =
         "Read a point and verify all checksums, as a restore would. If there is damage, the"
             + " command lists it and exits with code 9. Default: the newest point. With --source,"
-            + " compare the archive with the volume itself; the volume can stay in use.",
+            + " compare the archive with the volume itself; the volume can stay in use. With --full, read everything that the archives store.",
     footer = {
       "  backstay verify vol0 --gid 7",
       "  backstay verify vol0 --label before-upgrade",
       "  backstay verify vol0 --at '2026-11-21 08:00'",
-      "  backstay verify vol0 --source"
+      "  backstay verify vol0 --source",
+      "  backstay verify --full"
     })
-public final class VerifyCommand extends VolumeCommand {
+public final class VerifyCommand extends ShellCommand {
+  @Parameters(
+      paramLabel = "NAME",
+      arity = "0..1",
+      description = "Name of the volume. Optional with --full.")
+  private String volume;
+
   @Mixin private PointOptions point;
 
   @Option(
@@ -32,6 +43,14 @@ public final class VerifyCommand extends VolumeCommand {
               + " differs. Exit code 3: the result is inconclusive, because something wrote to the"
               + " source of a plain volume.")
   private boolean source;
+
+  @Option(
+      names = "--full",
+      description =
+          "Scrub now: read all images, diffs, checksums and metadata at full speed, and heal"
+              + " damage from other archives. Default: all volumes at all archives, and the parity"
+              + " of pools. Exit code 9: some data is still damaged.")
+  private boolean full;
 
   @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
   private String archive;
@@ -48,12 +67,41 @@ public final class VerifyCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     WhichPoint which = point.which(shell);
+    if (full) return scrub(which);
+    if (volume == null)
+      throw new IllegalArgumentException("specify a volume, or --full to verify everything");
     if (source) return compare(which);
     if (rateLimit != null) throw new IllegalArgumentException("--rate-limit requires --source");
     VerifyRestore.Input input =
         new VerifyRestore.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive);
     return run(input, RunPrinter.Stay.of(detach));
+  }
+
+  private int scrub(WhichPoint which) throws Exception {
+    if (source || rateLimit != null || !which.equals(new WhichPoint(null, null, null, null)))
+      throw new IllegalArgumentException(
+          "--full reads all points, so it cannot be combined with --source, --rate-limit, --gid,"
+              + " --at, --label or --max-gap");
+    if (volume == null) notePools();
+    return run(new VerifyAll.Input(volume, archive), RunPrinter.Stay.of(detach));
+  }
+
+  /** "No damage" says nothing about shards that were not there to be read. */
+  private void notePools() throws Exception {
+    for (ServerPool pool : shell.client().pools().all().value()) {
+      PoolFacts.State state = pool.facts().state();
+      if (state == PoolFacts.State.HEALTHY || (archive != null && !archive.equals(pool.archive())))
+        continue;
+      shell.note(
+          "%s; %s; see: backstay disk status %s"
+              .formatted(
+                  pool.line(),
+                  state == PoolFacts.State.UNAVAILABLE
+                      ? "the run waits for its disks"
+                      : "missing shards cannot be checked",
+                  pool.archive()));
+    }
   }
 
   private int compare(WhichPoint which) throws Exception {

@@ -1,12 +1,16 @@
 package io.backstay.cli.process;
 
 import io.backstay.archive.ArchiveService;
+import io.backstay.archive.KitsOnDisks;
+import io.backstay.archive.PooledArchive;
 import io.backstay.archive.files.FileService;
 import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogKey;
 import io.backstay.catalog.CatalogService;
 import io.backstay.device.FileDirectory;
+import io.backstay.device.IsalErasureCode;
 import io.backstay.device.LinuxDevices;
+import io.backstay.device.LinuxMounts;
 import io.backstay.device.LinuxSharedMemories;
 import io.backstay.device.Tools;
 import io.backstay.host.failure.OwnFailures;
@@ -31,6 +35,8 @@ import io.backstay.proxy.ProxyService;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
+import io.backstay.seam.ErasureCode;
+import io.backstay.seam.Mounts;
 import io.backstay.seam.Time;
 import io.backstay.server.GivenCommands;
 import io.backstay.server.PathUses;
@@ -155,18 +161,31 @@ public final class RoleProcess {
           new StorageService(
               parts(process, directory), LinuxSharedMemories.ofThisMachine(), door(process));
       case PROXY -> new ProxyService(parts(process, directory));
-      case ARCHIVE ->
-          new ArchiveService(
-              parts(process, directory),
-              LinuxSharedMemories.ofThisMachine(),
-              door(process),
-              fileHost());
+      case ARCHIVE -> archive(process, parts(process, directory));
       case WORKER -> new WorkerService(config, process, commandLog(), time);
       case GATEWAY -> new GatewayService(config, process, time);
       case OPERATOR, CLIENT ->
           throw new IllegalArgumentException(
               "%s: %s is not a server role".formatted(config.name(), config.role().word()));
     };
+  }
+
+  private RoleService archive(ServerProcess process, RoleParts own)
+      throws IOException, RefusedException {
+    PooledArchive.Factory archive =
+        parts ->
+            new ArchiveService(
+                parts, LinuxSharedMemories.ofThisMachine(), door(process), fileHost());
+    PooledArchive.requireSameLayout(own);
+    if (config.pool().isEmpty()) return archive.create(own);
+    ErasureCode code = IsalErasureCode.of(config.pool().get().scheme());
+    LinuxMounts real = new LinuxMounts(tools());
+    Mounts mounts = failures.map(injected -> injected.over(real.withStandIns())).orElse(real);
+    PooledArchive pooled = new PooledArchive(own, mounts, code, archive, process::stopFor);
+    // On a hanging disk, a virtual thread would block one of the few carrier threads.
+    time.forkPlatform(
+        "kit copies", new KitsOnDisks(process.directory(), pooled::pool, mounts, time)::run);
+    return pooled;
   }
 
   private FileService.Host fileHost() {

@@ -113,7 +113,8 @@ final class WorkerService implements RoleService {
       return new Reply.WorkerFacts(
           worker.flatMap(BackstayWorker::trouble),
           worker.map(BackstayWorker::stuck).orElse(List.of()),
-          worker.filter(BackstayWorker::reachesTemporal).isEmpty());
+          worker.filter(BackstayWorker::reachesTemporal).isEmpty(),
+          worker.flatMap(BackstayWorker::newCopies));
     throw new RefusedException(
         RefusalCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
   }

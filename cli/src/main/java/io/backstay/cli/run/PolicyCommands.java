@@ -12,7 +12,9 @@ import io.backstay.client.schedule.ListedPolicy;
 import io.backstay.client.schedule.NewPolicy;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.policy.Plan;
 import io.backstay.workflow.Span;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine;
@@ -56,7 +58,7 @@ public final class PolicyCommands {
       },
       footer = {
         "  backstay policy add vms --volumes 'vm*' --every 1h --keep 14d,12m --copy a1",
-        "  backstay policy add all --volumes '*' --every 1d --keep 30d"
+        "  backstay policy add all --volumes '*' --every 1d --keep 30d --repair"
       })
   static final class Add extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the policy.")
@@ -100,23 +102,43 @@ public final class PolicyCommands {
             "Time zone that defines day boundaries for --keep. Default: this host's time zone.")
     private String zone;
 
+    @Option(
+        names = "--repair",
+        description =
+            "If an archive has been down for an hour, copy its volumes to another archive automatically. Nothing is deleted.")
+    private boolean repair;
+
+    @Option(
+        names = "--repair-after",
+        paramLabel = "TIME",
+        description = "Like --repair, but after this time, such as 10m or 1d.")
+    private String repairAfter;
+
     @Mixin private AtOnce atOnce;
 
     @Override
     public Integer call() throws Exception {
       Optional<RetentionPolicy> kept =
           Optional.ofNullable(keep).map(text -> Keep.parse(text, DailyTime.zone(zone)));
-      var policy = new NewPolicy(name, volumes, Span.parse(every), kept, copies, atOnce.number());
+      Optional<Duration> delay =
+          Optional.ofNullable(repairAfter)
+              .map(Span::parse)
+              .or(() -> Optional.of(NewPolicy.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
+      var policy =
+          new NewPolicy(name, volumes, Span.parse(every), kept, copies, atOnce.number(), delay);
       GroupClient client = shell.client();
       ScheduleCommands.print(
           shell,
           client.schedules().addPolicy(policy),
-          "%s, every %s, keeps %s%s"
+          "%s, every %s, keeps %s%s%s"
               .formatted(
                   volumes,
                   every,
                   kept.map(Keep::words).orElse("all points"),
-                  copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies)));
+                  copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies),
+                  delay
+                      .map(after -> ", replaces lost copies after " + Plan.span(after))
+                      .orElse("")));
       if (kept.isPresent())
         RetentionText.tell(
             shell,
@@ -145,7 +167,8 @@ public final class PolicyCommands {
 
     private static String table(List<ListedPolicy> rows) {
       if (rows.isEmpty()) return "no policies; for examples, see: backstay policy add --help";
-      Table table = new Table("policy", "volumes", "covers now", "when", "keeps", "copies");
+      Table table =
+          new Table("policy", "volumes", "covers now", "when", "keeps", "copies", "repair after");
       for (ListedPolicy row : rows)
         table.row(
             row.policy(),
@@ -153,7 +176,8 @@ public final class PolicyCommands {
             row.covers().size() == 1 ? "1 volume" : row.covers().size() + " volumes",
             row.when(),
             row.keep().orElse("all points"),
-            row.copies().isEmpty() ? null : String.join(", ", row.copies()));
+            row.copies().isEmpty() ? null : String.join(", ", row.copies()),
+            row.repairAfter().orElse(null));
       return table.toString();
     }
   }

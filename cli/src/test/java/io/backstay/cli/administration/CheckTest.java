@@ -41,6 +41,7 @@ class CheckTest {
         1,
         List.of(),
         List.of(),
+        Optional.empty(),
         problems);
   }
 

@@ -70,6 +70,7 @@ class StatusTextTest {
                 archive == State.UP ? Optional.of(3L << 30) : Optional.empty(),
                 List.of("the log"),
                 Optional.empty(),
+                Optional.empty(),
                 Optional.empty())),
         List.of(
             new Hops.AtArchive(
@@ -84,6 +85,7 @@ class StatusTextTest {
                 Optional.empty(),
                 Optional.of(2L << 30),
                 List.of("schedule offsite, every 1h"),
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty())));
   }
@@ -148,6 +150,7 @@ class StatusTextTest {
         List.of(
             new Recoverable(
                 "old", Optional.empty(), "old~2026-11-20", "a0", NOW, NOW, T, Optional.of(4096L))),
+        Optional.empty(),
         List.of());
   }
 
@@ -205,6 +208,7 @@ class StatusTextTest {
         Map.of(),
         Optional.empty(),
         List.of(),
+        Optional.empty(),
         Optional.empty());
   }
 
@@ -255,6 +259,7 @@ class StatusTextTest {
             Map.of(),
             Optional.empty(),
             List.of(),
+            Optional.empty(),
             Optional.empty());
     assertThat(StatusCommand.servers(report(State.UP, server)).lines().toList().get(1))
         .endsWith("300 days     15.0 GiB of 20.0 GiB");

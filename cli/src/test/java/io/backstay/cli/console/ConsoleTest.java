@@ -155,8 +155,9 @@ class ConsoleTest {
       JsonNode point = group.succeed("point", "list", "docs").get(version);
       Instant time = Instant.parse(point.path("time").asText());
       backups.add(new Backup(point.path("gid").asLong(), time, files, image));
-      // Moments are typed in whole seconds.
-      LiveGroup.await("the next second", () -> group.time().now().isAfter(secondAfter(time)));
+      // Moments are shown and typed in whole seconds, so leave one second without any point.
+      Instant next = secondAfter(time).plusSeconds(1);
+      LiveGroup.await("an empty second", () -> group.time().now().isAfter(next));
     }
   }
 

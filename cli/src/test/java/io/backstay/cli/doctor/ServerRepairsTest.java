@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.client.status.Diagnosis;
+import io.backstay.client.status.ServerPool;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
+import io.backstay.model.PoolScheme;
 import io.backstay.model.RefusedException;
 import io.backstay.recovery.Way;
 import io.backstay.seam.Time;
+import io.backstay.wire.PoolFacts;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -19,6 +22,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Servers are restarted. Only a person can confirm that missing files are lost (rule P10). */
 class ServerRepairsTest {
@@ -110,6 +115,42 @@ class ServerRepairsTest {
     Diagnosis found = found(away("p0", UP), problem("a0", Remedy.byHand("mount its disk", UP)));
     assertThatThrownBy(() -> repairs(true).repair(found))
         .hasMessageContaining("a manual step is required first");
+  }
+
+  /** Rule Q15: not even with --yes. */
+  @ParameterizedTest
+  @CsvSource({
+    "UNAVAILABLE, MISSING, false",
+    "UNAVAILABLE, INITIALIZED, false",
+    "RESTORE_ONLY, MISSING, false",
+    "DEGRADED, MISSING, false",
+    "DEGRADED, FAILED, false",
+    "DEGRADED, SUSPECT, false",
+    "DEGRADED, INITIALIZED, true"
+  })
+  void aPoolIsOnlyEverAddedTo(PoolFacts.State state, PoolFacts.DiskState disk, boolean isAutomatic)
+      throws Exception {
+    PoolFacts.Repair repair =
+        new PoolFacts.Repair(
+            true,
+            0,
+            0,
+            0,
+            0,
+            0,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            0,
+            List.of());
+    List<PoolFacts.Disk> disks = List.of(new PoolFacts.Disk("/d", disk, 0, 0, 0, 0, ""));
+    Problem problem =
+        new ServerPool("a0", new PoolFacts(PoolScheme.DEFAULT, state, "", 0, disks, repair))
+            .problems()
+            .getFirst();
+
+    assertThat(PoolRepairs.solves(problem)).isEqualTo(isAutomatic);
+    assertThat(plan(true, found(problem, away("p0", UP)))).containsExactly("up");
   }
 
   @Test

@@ -36,6 +36,7 @@ import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.FixedTime;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.server.CatalogCopy;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.OperatorKeys;
 import io.backstay.server.RoleService;
@@ -178,6 +179,7 @@ class OtherHostsTest {
             Optional.empty(),
             null,
             Optional.empty(),
+            Optional.empty(),
             Optional.empty());
     return ServerProcess.open(config, "test", FileDirectory.at(files), now);
   }
@@ -244,8 +246,28 @@ class OtherHostsTest {
     catalog.close();
 
     Layout anew = new Layout(directory.resolve("anew"));
-    new CopiesElsewhere(now).fetch(old, anew);
+    new CopiesElsewhere(now).fetch(old, directory.resolve("old.kit"), anew);
     assertThat(anew.directory().toFile().list()).containsExactly("operator");
+    assertThat(RemovedSince.find(anew, old).servers()).containsExactly("a0");
+  }
+
+  /** Rule Q15: only a disk of a pool is left, and its kit is older than its copy of the catalog. */
+  @Test
+  void theCopyOfTheCatalogNextToAKitIsUsed() throws Exception {
+    operator.servers(group).catalog();
+    RecoveryKit old = RecoveryKit.of(layout.directory(), now.now());
+    operator.servers(group).tell("c0", new Command.RemoveServer("a0"));
+    operator.servers(group).catalog();
+    Path disk = directory.resolve("disk");
+    CatalogCopy.load(FileDirectory.at(layout.operator()))
+        .orElseThrow()
+        .store(FileDirectory.at(disk));
+    catalog.close();
+    archive.close();
+    Layout anew = new Layout(directory.resolve("anew"));
+
+    new CopiesElsewhere(now).fetch(old, disk.resolve("recovery.kit"), anew);
+
     assertThat(RemovedSince.find(anew, old).servers()).containsExactly("a0");
   }
 

@@ -26,6 +26,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
 import javax.tools.StandardJavaFileManager;
+import javax.tools.StandardLocation;
 import javax.tools.ToolProvider;
 
 /** Reads the Javadoc of Backstay's types from their sources, as plain text. */
@@ -64,6 +65,8 @@ final class Javadocs {
               .filter(Files::exists)
               .toList();
       if (sources.isEmpty()) return; // a type of the JDK or of a library
+      // Parsing needs no class path, and the compiler would open each of its jars.
+      files.setLocation(StandardLocation.CLASS_PATH, List.of());
       JavacTask task =
           (JavacTask)
               compiler.getTask(

@@ -21,6 +21,7 @@ import com.github.victools.jsonschema.generator.SchemaGeneratorConfigBuilder;
 import com.github.victools.jsonschema.generator.SchemaGeneratorConfigPart;
 import com.github.victools.jsonschema.generator.SchemaVersion;
 import com.github.victools.jsonschema.module.jackson.JacksonModule;
+import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Type;
@@ -72,12 +73,19 @@ final class RecordSchemas {
     config
         .forTypesInGeneral()
         .withPropertySorter((_, _) -> 0)
+        .withTypeAttributeOverride((schema, scope, _) -> addCaseName(schema, scope.getType()))
         .withCustomDefinitionProvider((type, context) -> special(type, root, context));
     config.forMethods().withIgnoreCheck(method -> !isComputedField(method));
     config.forMethods().withPropertyNameOverrideResolver(MethodScope::getDeclaredName);
     describe(config.forFields());
     describe(config.forMethods());
     return new SchemaGenerator(config.with(new JacksonModule()).build());
+  }
+
+  /** A {@link WorkResult} is always written with the name of its case. */
+  private static void addCaseName(ObjectNode schema, ResolvedType type) {
+    if (type.isInstanceOf(WorkResult.class))
+      schema.withObjectProperty("properties").putObject("is").put("type", "string");
   }
 
   /** The accessor of a component has the component's annotations, but is not another field. */

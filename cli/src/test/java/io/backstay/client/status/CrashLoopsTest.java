@@ -64,7 +64,8 @@ class CrashLoopsTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            new Stability(crashes, List.of(delayed), 96 << 20)));
+            new Stability(crashes, List.of(delayed), 96 << 20),
+            Optional.empty()));
   }
 
   private static Problem problem(Kind kind, String server, Step step) {

@@ -61,7 +61,8 @@ class KnownHostsTest {
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
-                Stability.UNKNOWN);
+                Stability.UNKNOWN,
+                Optional.empty());
         case Command.ListSchedules _ -> new Reply.Schedules(List.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());
         default -> new Reply.Done();

@@ -1,7 +1,10 @@
 package io.backstay.client.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.backstay.authority.WebCertificate;
+import io.backstay.device.Tools;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.connection.LocalProbe;
 import io.backstay.host.group.GroupFile;
@@ -10,11 +13,13 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
+import io.backstay.model.PoolScheme;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.WebAddress;
 import io.backstay.pki.FixedTime;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
@@ -22,6 +27,7 @@ import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Crashes;
+import io.backstay.wire.PoolFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.Stability;
@@ -79,7 +85,8 @@ class SurveyTest {
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
-                Stability.UNKNOWN);
+                Stability.UNKNOWN,
+                Optional.empty());
         case Command.ListVolumes _ ->
             new Reply.Volumes(
                 List.of(
@@ -148,6 +155,49 @@ class SurveyTest {
     assertThat(taken(List.of()).operations()).isEmpty();
   }
 
+  @Test
+  void aConsoleCertificateIsReportedTwoWeeksBeforeItExpires() throws Exception {
+    Tools tools = new Tools(System.getenv("PATH"));
+    assumeTrue(tools.has("openssl"), "openssl is not installed");
+    WebAddress.Tls files = new WebAddress.Tls(directory + "/chain.pem", directory + "/key.pem");
+    tools.run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-out", files.keyFile());
+    tools.run(
+        "openssl",
+        "req",
+        "-x509",
+        "-subj",
+        "/CN=c",
+        "-key",
+        files.keyFile(),
+        "-out",
+        files.certificateFile());
+    GroupFile group =
+        new GroupFile(
+                GroupFile.FORMAT,
+                "g",
+                "n0",
+                SINCE,
+                GROUP.temporal(),
+                List.of(GROUP.catalog(), new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")))
+            .withConsoles(
+                Map.of("g0", new WebAddress("127.0.0.1:1", Optional.empty(), Optional.of(files))));
+    Instant end = WebCertificate.read(files).end();
+
+    for (int days : List.of(15, 13, -1)) {
+      Time time = new FixedTime(end.minus(Duration.ofDays(days)));
+      StatusReport report =
+          new Survey(
+                  new LocalProbe(new Layout(directory), group),
+                  new Answers(List.of()),
+                  () -> {},
+                  time)
+              .take();
+      assertThat(report.problems())
+          .filteredOn(one -> one.kind() == Problem.Kind.CONSOLE_CERTIFICATE)
+          .hasSize(days > 14 ? 0 : 1);
+    }
+  }
+
   private static final int MANY = 500;
 
   /** A storage that has lost all of its volumes, so each of them needs a closer look. */
@@ -199,6 +249,76 @@ class SurveyTest {
     assertThat(servers.calls).hasSize(5).hasAtLeastOneElementOfType(Command.AskAboutPaths.class);
   }
 
+  @Test
+  void theDiskOfAPooledArchivesOwnDirectoryIsWatchedToo() throws Exception {
+    PoolFacts.Repair idle =
+        new PoolFacts.Repair(
+            true,
+            0,
+            0,
+            0,
+            0,
+            0,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            0,
+            List.of());
+    PoolFacts pool =
+        new PoolFacts(PoolScheme.DEFAULT, PoolFacts.State.HEALTHY, "", 2, List.of(), idle)
+            .withOwnDisk(Optional.of(Brief.diskFacts(5 << 20, 100 << 20, Optional.empty())));
+    Reply facts =
+        new Reply.ServerFacts(
+            "a0",
+            Role.ARCHIVE,
+            "n0",
+            "g",
+            1,
+            SINCE,
+            "test",
+            SINCE.plus(Duration.ofDays(36500)),
+            Optional.of(Brief.diskFacts(1L << 40, 2L << 40, Optional.empty())),
+            Optional.empty(),
+            List.of(),
+            Stability.UNKNOWN,
+            Optional.of(pool));
+    Servers servers =
+        new Servers() {
+          @Override
+          public Reply call(String server, Command command) throws IOException {
+            if (server.equals("a0") && command instanceof Command.Describe) return facts;
+            if (command instanceof Command.ListVolumes) return new Reply.Volumes(List.of());
+            throw new UnreachableException(server + " is away", null);
+          }
+
+          @Override
+          public CatalogView catalog() throws IOException {
+            throw new UnreachableException("c0 is away", null);
+          }
+        };
+    GroupFile group =
+        GROUP.with(
+            List.of(
+                GROUP.servers().getFirst(),
+                new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", "")));
+
+    StatusReport report =
+        new Survey(
+                new LocalProbe(new Layout(directory), group),
+                servers,
+                () -> {},
+                new FixedTime(SINCE))
+            .take();
+
+    assertThat(report.problems())
+        .filteredOn(one -> one.kind() == Problem.Kind.DISK_FILLING)
+        .singleElement()
+        .satisfies(one -> {
+          assertThat(one.evidence().getFirst()).contains("indexes and exports is nearly full");
+          assertThat(one.remedy().task().orElseThrow()).endsWith("/servers/a0");
+        });
+  }
+
   /** Rule W15. */
   @Test
   void aGatewayCannotDiscreditOtherServers() throws Exception {
@@ -224,7 +344,8 @@ class SurveyTest {
             new Stability(
                 List.of(new Crashes("p0", 9, SINCE, SINCE, Crashes.Cause.SIGNAL, "")),
                 List.of(),
-                0));
+                0),
+            Optional.empty());
     Servers servers =
         new Servers() {
           @Override

@@ -12,10 +12,8 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.policy.PointChoice;
-import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.OpenFiles.Wanted;
-import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -133,8 +131,7 @@ public final class FileClient {
         // The volume has no point for that time.
       }
     }
-    var nearest = new Command.ListPoints(point.volume(), 0, VERSIONS_MAX).upTo(point.gid() - 1);
-    for (Point near : servers.ask(point.archive(), nearest, Reply.Points.class).points().reversed())
+    for (Point near : points.before(point.gid(), VERSIONS_MAX).reversed())
       if (chosen.size() < VERSIONS_MAX) chosen.put(near.gid(), near);
     return chosen.descendingMap().values();
   }

@@ -4,7 +4,6 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -13,12 +12,12 @@ import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -42,17 +41,10 @@ public record RecentHistory(Instant from, Instant to, Map<String, String> volume
     Instant now = time.now();
     var command = new Command.OutlinePoints(now.minus(SPAN), now);
     Map<String, Map<String, String>> answers = new ConcurrentHashMap<>();
-    List<ServerRecord> archives = catalog.servers(Role.ARCHIVE);
-    AtomicInteger open = new AtomicInteger(archives.size());
-    Gate answered = time.gate();
-    for (ServerRecord archive : archives)
-      time.fork(
-          "history",
-          () -> {
-            answers.put(archive.name(), outlines(servers, archive.name(), command));
-            if (open.decrementAndGet() == 0) answered.open();
-          });
-    if (!archives.isEmpty()) answered.await(WAIT);
+    List<Runnable> questions = new ArrayList<>();
+    for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
+      questions.add(() -> answers.put(archive.name(), outlines(servers, archive.name(), command)));
+    time.forkAll("history", questions).await(WAIT);
 
     Map<String, String> volumes = new TreeMap<>();
     for (ProtectionRecord record : catalog.volumes().values())

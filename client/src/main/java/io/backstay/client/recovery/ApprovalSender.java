@@ -5,6 +5,7 @@ import io.backstay.seam.Time;
 import io.backstay.workflow.Recover;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -13,35 +14,52 @@ import java.util.function.Predicate;
 final class ApprovalSender implements AutoCloseable {
   private static final Duration EVERY = Duration.ofSeconds(1);
 
+  /** The calls that an approval takes: see {@link RecoveryClient}. */
+  interface Calls {
+    Optional<Recover.Question> question(String volume) throws RefusedException, IOException;
+
+    void answer(Recover.Question question)
+        throws RefusedException, IOException, InterruptedException;
+
+    void grant(Recover.Question question)
+        throws RefusedException, IOException, InterruptedException;
+  }
+
+  private final Calls calls;
+
+  /**
+   * By volume, the answered questions whose run may still need its grant. Recoveries do not ask
+   * them again.
+   */
+  private final Map<String, Recover.Question> ungranted = new HashMap<>();
+
   private final Thread thread;
 
   /**
    * @param agreed for each volume, the questions to approve
    */
-  ApprovalSender(
-      Time time, RecoveryClient approvals, Map<String, Predicate<Recover.Question>> agreed) {
-    thread =
-        time.fork(
-            "approvals",
-            () -> {
-              try {
-                while (!agreed.isEmpty()) {
-                  time.sleep(EVERY);
-                  for (var one : agreed.entrySet()) answer(approvals, one.getKey(), one.getValue());
-                }
-              } catch (InterruptedException e) {
-                // The run has finished.
-              }
-            });
+  ApprovalSender(Time time, Calls calls, Map<String, Predicate<Recover.Question>> agreed) {
+    this.calls = calls;
+    Time.Task round =
+        () -> {
+          for (var one : agreed.entrySet()) approve(one.getKey(), one.getValue());
+        };
+    thread = time.fork("approvals", () -> time.repeat(EVERY, round));
   }
 
   /** Questions that the operator has not approved in advance are left for a person to answer. */
-  private static void answer(
-      RecoveryClient approvals, String volume, Predicate<Recover.Question> isAgreed)
+  private void approve(String volume, Predicate<Recover.Question> isAgreed)
       throws InterruptedException {
     try {
-      Optional<Recover.Question> question = approvals.question(volume);
-      if (question.filter(isAgreed).isPresent()) approvals.approve(question.get());
+      Optional<Recover.Question> asked = calls.question(volume);
+      if (asked.isPresent()) ungranted.remove(volume);
+      if (asked.filter(isAgreed).isPresent()) {
+        // Noted first, because the answer may arrive although its call fails.
+        ungranted.put(volume, asked.get());
+        calls.answer(asked.get());
+      }
+      if (ungranted.containsKey(volume)) calls.grant(ungranted.get(volume));
+      ungranted.remove(volume);
     } catch (IOException | RefusedException e) {
       // The recovery has not started, or a server is unreachable; the next round retries.
     }

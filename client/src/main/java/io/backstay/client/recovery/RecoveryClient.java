@@ -81,7 +81,27 @@ public final class RecoveryClient {
    * @param agreed for each volume, the questions that the operator has approved in advance
    */
   public AutoCloseable approveWhenAsked(Map<String, Predicate<Recover.Question>> agreed) {
-    return new ApprovalSender(connection.time(), this, agreed);
+    var calls =
+        new ApprovalSender.Calls() {
+          @Override
+          public Optional<Recover.Question> question(String volume)
+              throws RefusedException, IOException {
+            return RecoveryClient.this.question(volume);
+          }
+
+          @Override
+          public void answer(Recover.Question question)
+              throws RefusedException, IOException, InterruptedException {
+            accept(question);
+          }
+
+          @Override
+          public void grant(Recover.Question question)
+              throws RefusedException, IOException, InterruptedException {
+            approveRestore(question);
+          }
+        };
+    return new ApprovalSender(connection.time(), calls, agreed);
   }
 
   /**
@@ -104,6 +124,13 @@ public final class RecoveryClient {
    */
   public Answered approve(Recover.Question question)
       throws RefusedException, IOException, InterruptedException {
+    accept(question);
+    approveRestore(question);
+    return new Answered(question.volume(), true);
+  }
+
+  private void accept(Recover.Question question)
+      throws RefusedException, IOException, InterruptedException {
     String volume = question.volume();
     if (question.run().isEmpty()) {
       Servers servers = connection.servers();
@@ -116,13 +143,15 @@ public final class RecoveryClient {
         new Approval(connection).give(run.get(), volume, Optional.empty(), exchange);
     }
     recoveries().approve(question);
-    if (question.run().equals(RestoreSource.class.getSimpleName())) approveRestore(question);
-    return new Answered(volume, true);
   }
 
-  /** Approves the separate restore run, which starts only if the question's facts still hold. */
+  /**
+   * Approves the separate restore run, if any, which starts only if the question's facts still
+   * hold.
+   */
   private void approveRestore(Recover.Question question)
       throws RefusedException, IOException, InterruptedException {
+    if (!question.run().equals(RestoreSource.class.getSimpleName())) return;
     String volume = question.volume();
     String restore = "recover/%s/%s".formatted(volume, question.run());
     for (int look = 0; look < LOOKS_MAX; look++) {

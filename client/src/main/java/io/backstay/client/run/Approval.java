@@ -11,6 +11,7 @@ import io.backstay.model.Signed;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;
 import io.backstay.worker.Runs;
+import io.backstay.workflow.ChangeDisk;
 import io.backstay.workflow.RunInput;
 import java.io.IOException;
 import java.util.HexFormat;
@@ -66,6 +67,11 @@ public final class Approval {
   /** Grants permission to this run only. */
   public void give(Runs.Open run, RunInput<?> input)
       throws RefusedException, IOException, InterruptedException {
+    if (input instanceof ChangeDisk.Input disk) {
+      var scope = new GrantScope(disk.work().command(), disk.path(), Optional.of(disk.archive()));
+      give(run, disk.volume(), Optional.empty(), scope);
+      return;
+    }
     Servers servers = connection.servers();
     ProtectionRecord record = VolumeRecords.find(servers, input.volume());
     Optional<Long> born = Names.isSetAside(input.volume()) ? Optional.empty() : record.born();

@@ -81,20 +81,13 @@ final class RunFollower {
     }
   }
 
-  private interface Look {
-    void once() throws InterruptedException;
-  }
-
-  private Thread repeat(String what, Look look) {
+  private Thread repeat(String what, Time.Task look) {
     return time.fork(
         what,
         () -> {
           try {
-            while (true) {
-              time.sleep(askEvery);
-              look.once();
-            }
-          } catch (InterruptedException | RejectedExecutionException e) {
+            time.repeat(askEvery, look);
+          } catch (RejectedExecutionException e) {
             // The run has finished, and the connection to Temporal may be closed.
           }
         });
@@ -123,20 +116,36 @@ final class RunFollower {
     Optional<RunStatus> last = status;
     if (last.isEmpty() || last.get().operation() == null) {
       String step = last.map(RunStatus::step).orElse("starting");
-      return Optional.of(new RunProgress(id, step, 0, 0, trouble));
+      return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, trouble)));
     }
     String step = last.get().step();
     try {
       OperationReport report = report(last.get());
       Optional<WaitingFor> waiting = report.waiting().map(WaitingFor::of);
       return Optional.of(
-          new RunProgress(id, step, report.bytesDone(), report.bytesTotal(), waiting));
+          ofRun(last, new RunProgress(id, step, report.bytesDone(), report.bytesTotal(), waiting)));
     } catch (IOException e) {
       WaitingFor unreachable = WaitingFor.answerOf(last.get().server(), e);
-      return Optional.of(new RunProgress(id, step, 0, 0, Optional.of(unreachable)));
+      return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, Optional.of(unreachable))));
     } catch (RefusedException e) {
       return Optional.empty(); // The operation has not started on that server yet.
     }
+  }
+
+  /**
+   * Converts the progress of a step to that of the whole run, if the run knows the step's share.
+   */
+  static RunProgress ofRun(Optional<RunStatus> status, RunProgress step) {
+    return status
+        .map(RunStatus::share)
+        .map(share ->
+            new RunProgress(
+                step.workflowId(),
+                step.step(),
+                share.doneAt(step.bytesDone(), step.bytesTotal()),
+                share.totalBytes(),
+                step.waiting()))
+        .orElse(step);
   }
 
   private OperationReport report(RunStatus status)

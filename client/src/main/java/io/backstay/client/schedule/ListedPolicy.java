@@ -3,6 +3,7 @@ package io.backstay.client.schedule;
 import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.Lateness;
+import io.backstay.policy.Plan;
 import io.backstay.workflow.SharedRetentions;
 import java.util.List;
 import java.util.Optional;
@@ -13,6 +14,8 @@ import java.util.Optional;
  * @param volumes names and patterns, as they were typed
  * @param covers names of the volumes that match now
  * @param keep empty if all points are kept
+ * @param repairAfter how long an archive must be down before its volumes get a new copy, such as
+ *     "1h"; empty if they get none
  */
 public record ListedPolicy(
     String policy,
@@ -20,7 +23,8 @@ public record ListedPolicy(
     List<String> covers,
     String when,
     Optional<String> keep,
-    List<String> copies) {
+    List<String> copies,
+    Optional<String> repairAfter) {
 
   static ListedPolicy of(String name, List<ScheduleRecord> parts, List<String> names) {
     ScheduleRecord first = parts.getFirst();
@@ -41,6 +45,7 @@ public record ListedPolicy(
             .filter(one -> one.run().equals(RunKind.REPLICATE.workflow))
             .map(one -> String.valueOf(one.with().get("to")))
             .sorted()
-            .toList());
+            .toList(),
+        parts.stream().flatMap(one -> one.repairAfter().stream()).map(Plan::span).findFirst());
   }
 }

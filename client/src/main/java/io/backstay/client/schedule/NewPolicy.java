@@ -26,6 +26,8 @@ import java.util.Optional;
  * @param copies archives that receive a copy of each point
  * @param atOnce maximum number of volumes processed concurrently on each storage server; empty for
  *     the default
+ * @param repairAfter how long an archive must be down before its volumes get a new copy elsewhere;
+ *     empty if they get none
  */
 public record NewPolicy(
     String name,
@@ -33,7 +35,11 @@ public record NewPolicy(
     Duration interval,
     Optional<RetentionPolicy> keep,
     List<String> copies,
-    Optional<Integer> atOnce) {
+    Optional<Integer> atOnce,
+    Optional<Duration> repairAfter) {
+  /** Long enough for a reboot or a small repair of the host. */
+  public static final Duration REPAIR_AFTER_DEFAULT = Duration.ofHours(1);
+
   public NewPolicy {
     NewSchedule.requireInterval(interval);
     copies = List.copyOf(copies);
@@ -43,7 +49,9 @@ public record NewPolicy(
     Instant now = connection.time().now();
     List<ScheduleRecord> schedules = new ArrayList<>();
     When often = new When.Every(interval);
-    schedules.add(schedule(name, RunKind.BACKUP_HASH.workflow, Map.of(), often, now));
+    schedules.add(
+        schedule(name, RunKind.BACKUP_HASH.workflow, Map.of(), often, now)
+            .withRepairAfter(repairAfter));
     for (String archive : copies)
       schedules.add(
           schedule(

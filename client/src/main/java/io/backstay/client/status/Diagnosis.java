@@ -4,6 +4,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
 import io.backstay.recovery.Way;
+import io.backstay.wire.PoolFacts;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -63,6 +64,9 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
           case ARCHIVE -> unknown.add("which points %s has".formatted(server.name()));
           case CATALOG, WORKER, GATEWAY, OPERATOR, CLIENT -> {}
         }
+    for (StatusReport.Server server : report.servers())
+      if (server.pool().filter(pool -> pool.state() == PoolFacts.State.UNAVAILABLE).isPresent())
+        unknown.add("which points %s has".formatted(server.name()));
     return unknown;
   }
 

@@ -133,6 +133,8 @@ public record Hops(
    * @param schedule the times of the first active schedule that adds points; "unknown" if the
    *     catalog is unreachable
    * @param retention empty if the archive or the catalog is unreachable
+   * @param unreadSince the scrub has read every byte that is older than this; empty if the archive
+   *     is unreachable or the copy is new
    */
   public record AtArchive(
       String server,
@@ -147,7 +149,8 @@ public record Hops(
       Optional<Long> storedBytes,
       List<String> fedBy,
       @JsonIgnore Optional<String> schedule,
-      Optional<CopyRetention> retention) {
+      Optional<CopyRetention> retention,
+      Optional<Instant> unreadSince) {
     /**
      * Whether the archive is missing a diff and no reachable proxy has diffs queued for the
      * archive.

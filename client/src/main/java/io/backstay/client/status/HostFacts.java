@@ -1,5 +1,6 @@
 package io.backstay.client.status;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
@@ -47,20 +48,38 @@ public record HostFacts(
   /**
    * @param pid empty if the process is not running
    * @param suspended whether a signal has stopped it
+   * @param stuck whether it has exited, but cannot end; see {@link #STUCK}
    * @param lastOutput what it printed before it exited
    * @param log path of its log
    * @param certificateDaysLeft empty on the first host, which renews certificates itself
+   * @param consoleCertificateEnd when the certificate that a gateway shows to browsers expires
    */
   public record LocalProcess(
       Optional<Long> pid,
       boolean suspended,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean stuck,
       Optional<Instant> started,
       Optional<String> lastOutput,
       String log,
-      Optional<Long> certificateDaysLeft) {
+      Optional<Long> certificateDaysLeft,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> consoleCertificateEnd) {
+    /** Such a process keeps its locks, and its last writes may still reach the disk. */
+    public static final String STUCK =
+        "it has exited, but the kernel still waits for one of its disks, and until then it cannot be killed or started again";
+
+    public static final String UNSTICK =
+        "find the disk that hangs (see dmesg), and thaw, reconnect or detach it; if that is impossible, reboot the host without it";
+
     private static final LocalProcess ELSEWHERE =
         new LocalProcess(
-            Optional.empty(), false, Optional.empty(), Optional.empty(), "", Optional.empty());
+            Optional.empty(),
+            false,
+            false,
+            Optional.empty(),
+            Optional.empty(),
+            "",
+            Optional.empty(),
+            Optional.empty());
   }
 
   /**

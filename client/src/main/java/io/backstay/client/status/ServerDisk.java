@@ -31,13 +31,25 @@ public record ServerDisk(
   static final Duration FULL_SOON = Duration.ofDays(1);
 
   static ServerDisk of(String server, Role role, DiskFacts facts) {
+    return of(server, facts, "the disk", advice(role));
+  }
+
+  static ServerDisk besidePool(String archive, DiskFacts facts) {
+    return of(
+        archive,
+        facts,
+        "the disk with the archive's indexes and exports",
+        "remove exports, delete other files on that disk, or enlarge the disk");
+  }
+
+  private static ServerDisk of(String server, DiskFacts facts, String disk, String advice) {
     return new ServerDisk(
         server,
         facts.freeBytes(),
         facts.totalBytes(),
         facts.inodes(),
         facts.secondsLeft(),
-        state(facts).map(state -> "the disk %s; %s".formatted(state, advice(role))));
+        state(facts).map(state -> "%s %s; %s".formatted(disk, state, advice)));
   }
 
   /** The disks of the servers that store the volume's data. */

@@ -13,6 +13,7 @@ import io.backstay.policy.Plan;
 import io.backstay.recovery.Way;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Reply;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -60,6 +61,9 @@ final class ServerProblems {
 
   /** The load per processor above which even a healthy server may not respond in time. */
   private static final int LOAD_MAX = 8;
+
+  /** Automatic renewals usually happen 30 days before the end. */
+  private static final Duration CONSOLE_CERTIFICATE_MIN = Duration.ofDays(14);
 
   private final List<Silent> silent = new ArrayList<>();
 
@@ -226,6 +230,8 @@ final class ServerProblems {
     all.addAll(histories());
     all.addAll(disks());
     all.addAll(certificates());
+    for (StatusReport.Server server : report.servers())
+      consoleCertificate(server).ifPresent(all::add);
     all.addAll(invitations());
     return all;
   }
@@ -449,6 +455,13 @@ final class ServerProblems {
               replaced(one, otherwise),
               List.of());
     }
+    if (here.process(one.name()).stuck())
+      return problem(
+          one,
+          one.away(),
+          HostFacts.LocalProcess.STUCK,
+          Remedy.byHand(HostFacts.LocalProcess.UNSTICK),
+          List.of());
     List<String> evidence = new ArrayList<>(List.of(one.trouble()));
     one.pid()
         .filter(_ -> here.process(one.name()).suspended())
@@ -504,38 +517,56 @@ final class ServerProblems {
     return new Remedy(Way.REPLACE, steps, loses, "");
   }
 
+  private record DiskUser(StatusReport.Server server, ServerDisk disk, boolean isPool) {}
+
+  private static Stream<DiskUser> disksOf(StatusReport.Server server) {
+    return Stream.concat(
+        server.disk().map(disk -> new DiskUser(server, disk, server.pool().isPresent())).stream(),
+        server
+            .pool()
+            .flatMap(pool -> new ServerPool(server.name(), pool).ownDisk())
+            .map(disk -> new DiskUser(server, disk, false))
+            .stream());
+  }
+
   /** One problem for each disk, even if several servers use it. */
   private List<Problem> disks() {
-    Map<String, List<StatusReport.Server>> byDisk = new LinkedHashMap<>();
-    for (StatusReport.Server server : report.servers()) {
-      if (server.disk().flatMap(ServerDisk::trouble).isEmpty()) continue;
+    Map<String, List<DiskUser>> byDisk = new LinkedHashMap<>();
+    for (DiskUser user : report.servers().stream().flatMap(ServerProblems::disksOf).toList()) {
+      if (user.disk().trouble().isEmpty()) continue;
       // The report does not identify disks, so assume that the same host and size mean the same
       // disk.
-      String disk = server.node() + " " + server.disk().get().totalBytes();
-      byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(server);
+      String disk = user.server().node() + " " + user.disk().totalBytes();
+      byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(user);
     }
     return byDisk.values().stream().map(this::disk).toList();
   }
 
-  private Problem disk(List<StatusReport.Server> users) {
-    StatusReport.Server most =
+  private Problem disk(List<DiskUser> users) {
+    DiskUser first =
         users.stream()
-            .filter(user -> user.role() == Role.ARCHIVE)
+            .filter(user -> user.server().role() == Role.ARCHIVE)
             .findFirst()
             .orElse(users.getFirst());
-    ServerDisk disk = most.disk().orElseThrow();
+    StatusReport.Server most = first.server();
+    ServerDisk disk = first.disk();
+    boolean hasPoints = first.isPool() || most.pool().isEmpty();
     return new Problem(
         disk.isFull() ? Kind.DISK_FULL : Kind.DISK_FILLING,
         Subject.server(most.name()),
         "%s: %s"
             .formatted(
-                users.stream().map(StatusReport.Server::name).collect(Collectors.joining(", ")),
-                disk.trouble().orElseThrow() + recoverable(most.name())),
-        Remedy.byHand(
-            "free up space on the disk that contains %s/servers/%s"
-                .formatted(
-                    hosts.reporter(most.name()).orElse(hosts.local()).host().directory(),
-                    most.name())));
+                users.stream().map(user -> user.server().name()).collect(Collectors.joining(", ")),
+                disk.trouble().orElseThrow() + (hasPoints ? recoverable(most.name()) : "")),
+        first.isPool()
+            ? Remedy.byHand(
+                "free up space in the pool of %1$s; to see its disks: backstay disk status %1$s"
+                    .formatted(most.name()))
+            : Remedy.byHand(
+                "free up space on the disk that contains %s/servers/%s"
+                    .formatted(
+                        hosts.reporter(most.name()).orElse(hosts.local()).host().directory(),
+                        most.name())));
   }
 
   /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */
@@ -566,6 +597,24 @@ final class ServerProblems {
                 ending(server.name(), server.certificateDaysLeft().get()),
                 renewed(server)))
         .toList();
+  }
+
+  /** Backstay cannot renew this certificate, because it comes from an outside authority. */
+  private Optional<Problem> consoleCertificate(StatusReport.Server gateway) {
+    return hosts
+        .process(gateway.name())
+        .consoleCertificateEnd()
+        .filter(end -> end.minus(CONSOLE_CERTIFICATE_MIN).isBefore(report.time()))
+        .map(end ->
+            new Problem(
+                Kind.CONSOLE_CERTIFICATE,
+                Subject.server(gateway.name()),
+                "the certificate of the console on %s %s at %s"
+                    .formatted(
+                        gateway.name(), end.isBefore(report.time()) ? "expired" : "expires", end),
+                Remedy.byHand(
+                    "renew the files given as --console-cert and --console-key on %s; the gateway reloads them by itself"
+                        .formatted(gateway.node()))));
   }
 
   private static String ending(String server, long days) {

@@ -9,9 +9,11 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.Runs;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -111,12 +113,19 @@ public final class StatusClient {
     return new Partial<>(servers(report), report.serversNotUp());
   }
 
+  /** The progress of new copies and of the repair of pools. */
+  public Partial<RepairStatus> repairs() throws IOException, InterruptedException {
+    return RepairStatus.of(report());
+  }
+
   /** All hosts, by name. */
   public List<ListedHost> hosts() throws IOException, InterruptedException {
     return hosts(report().servers(), connection.catalogName());
   }
 
   /**
+   * @param state also DOWN for a server on another host that has not answered a worker for 30 s
+   * @param lastSeen when a server that is not UP last answered, if that is known
    * @param volumes the volumes that depend on the server, sorted by name
    */
   public record ListedServer(
@@ -126,6 +135,7 @@ public final class StatusClient {
       Map<String, String> labels,
       String address,
       StatusReport.State state,
+      Optional<Instant> lastSeen,
       List<String> volumes) {}
 
   /** The servers in a report. */
@@ -138,12 +148,21 @@ public final class StatusClient {
                 server.node(),
                 server.labels(),
                 server.address(),
-                server.state(),
+                down(report, server).isPresent() ? StatusReport.State.DOWN : server.state(),
+                down(report, server).flatMap(NewCopyFacts.Down::lastSeen).or(server::since),
                 report.volumes().stream()
                     .filter(volume -> uses(volume).anyMatch(server.name()::equals))
                     .map(StatusReport.Volume::name)
                     .toList()))
         .toList();
+  }
+
+  private static Optional<NewCopyFacts.Down> down(StatusReport report, StatusReport.Server server) {
+    return report.newCopies().stream()
+        .flatMap(facts -> facts.down().stream())
+        .filter(
+            one -> one.server().equals(server.name()) && server.state() != StatusReport.State.UP)
+        .findFirst();
   }
 
   /** Includes a previous proxy that still holds diffs of the volume. */

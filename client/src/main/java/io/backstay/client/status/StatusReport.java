@@ -8,6 +8,8 @@ import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Crashes;
+import io.backstay.wire.NewCopyFacts;
+import io.backstay.wire.PoolFacts;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
 import java.time.Instant;
@@ -29,6 +31,7 @@ import java.util.stream.Stream;
  * @param protocol the version that the group uses (rule N12)
  * @param simulated the simulated failures
  * @param deleted volumes and points that can be undeleted, newest first
+ * @param newCopies what a worker reports about lost archives; empty if no worker can tell
  * @param serverProblems problems of servers, in repair order
  */
 public record StatusReport(
@@ -44,6 +47,7 @@ public record StatusReport(
     @JsonIgnore int protocol,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SimulatedFailure> simulated,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Recoverable> deleted,
+    @JsonIgnore Optional<NewCopyFacts> newCopies,
     @JsonIgnore List<Problem> serverProblems) {
   /**
    * Renewal is due six months before expiry. With fewer days than this left, it must have failed.
@@ -76,6 +80,7 @@ public record StatusReport(
         protocol,
         simulated,
         deleted,
+        newCopies,
         problems);
   }
 
@@ -118,6 +123,7 @@ public record StatusReport(
    * @param otherCatalog present if the server's history has diverged from the catalog's
    * @param copies outdated duplicates of other servers that this server has stopped
    * @param crashes present if it has crashed within the last day
+   * @param pool present for an archive that stores its data in a pool of disks
    */
   public record Server(
       String name,
@@ -135,7 +141,8 @@ public record StatusReport(
       Map<String, String> labels,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogFacts> otherCatalog,
       @JsonIgnore List<Reply.OlderCopy> copies,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Crashes> crashes) {}
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Crashes> crashes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolFacts> pool) {}
 
   /**
    * The log of a volume.

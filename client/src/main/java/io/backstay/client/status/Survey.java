@@ -1,5 +1,6 @@
 package io.backstay.client.status;
 
+import io.backstay.diagnosis.NewCopyProblems;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RunProblems;
 import io.backstay.model.OperationReport;
@@ -15,6 +16,7 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.NobodyListensException;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Recoverable;
@@ -35,7 +37,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /** Queries the state of all servers in parallel. The report is based solely on their responses. */
@@ -130,6 +131,7 @@ public final class Survey {
         new CrashLoops(name -> hosts.process(name).log(), hosts.crashes(), elsewhere, facts, now);
     StatusReport servers = servers(now, operations.all(), crashes);
     BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
+    PoolProblems pools = PoolProblems.of(servers.servers(), host);
     List<Problem> moved = known.map(MovedSources::in).orElse(List.of());
     GroupDiagnosis.Result diagnosis =
         new GroupDiagnosis(
@@ -140,10 +142,11 @@ public final class Survey {
       List<Problem> problems =
           new ArrayList<>(crashes.explain(record, diagnosis.ofVolumes().get(record.volume())));
       moved.stream().filter(one -> one.concerns(record.volume())).forEach(problems::add);
-      reports.add(
-          new VolumeView(record, heard, blocked.explain(record.volume(), problems)).report());
+      List<Problem> explained = pools.explain(record, blocked.explain(record.volume(), problems));
+      reports.add(new VolumeView(record, heard, explained).report());
     }
-    List<Problem> ofServers = blocked.explain(crashes.explain(diagnosis.ofServers()));
+    List<Problem> ofServers =
+        pools.explain(blocked.explain(crashes.explain(diagnosis.ofServers())), records());
     return servers.with(reports, Stream.concat(ofServers.stream(), runs().stream()).toList());
   }
 
@@ -157,11 +160,18 @@ public final class Survey {
   }
 
   private List<Problem> runs() {
-    List<Problem> problems = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>(OverdueScrubs.in(volumes, time.now()));
     // If Temporal is down, the problems that workers report are only symptoms.
     if (facts.containsKey(HostFacts.TEMPORAL)) problems.addAll(RunProblems.of(workers));
     known.ifPresent(view -> problems.addAll(RunProblems.of(schedules, view)));
+    newCopies()
+        .flatMap(told -> NewCopyProblems.of(told, volumes::containsKey))
+        .ifPresent(problems::add);
     return problems;
+  }
+
+  private Optional<NewCopyFacts> newCopies() {
+    return workers.values().stream().flatMap(worker -> worker.newCopies().stream()).findFirst();
   }
 
   private <T extends Reply> Optional<T> question(
@@ -178,20 +188,8 @@ public final class Survey {
     }
   }
 
-  /** The gate opens when all requests have been answered. */
   private Gate askAll(List<Runnable> questions) {
-    AtomicInteger open = new AtomicInteger(questions.size());
-    Gate answered = time.gate();
-    if (questions.isEmpty()) answered.open();
-    for (Runnable question : questions) {
-      time.fork(
-          "status",
-          () -> {
-            question.run();
-            if (open.decrementAndGet() == 0) answered.open();
-          });
-    }
-    return answered;
+    return time.forkAll("status", questions);
   }
 
   private void ask(ServerRecord server) {
@@ -240,7 +238,8 @@ public final class Survey {
         Optional.empty(),
         told.catalog(),
         List.of(),
-        Stability.UNKNOWN);
+        Stability.UNKNOWN,
+        Optional.empty());
   }
 
   /** Fetches the latest verifications, to detect overdue verification schedules (rule S3). */
@@ -312,6 +311,7 @@ public final class Survey {
         known.map(view -> Protocol.inUse(view.servers())).orElse(Protocol.VERSION_MAX),
         hosts.factsOf(host.catalog().name()).simulated(),
         Recoverable.in(volumes),
+        newCopies(),
         List.of());
   }
 
@@ -365,7 +365,8 @@ public final class Survey {
             .orElseGet(server::labels),
         answer.flatMap(Reply.ServerFacts::catalog).filter(catalog -> catalog.other().isPresent()),
         answer.map(Reply.ServerFacts::copies).orElse(List.of()),
-        crashes.of(server.name()));
+        crashes.of(server.name()),
+        answer.flatMap(Reply.ServerFacts::pool));
   }
 
   /** Why a server is not UP: the location of its log and, if it has exited, its last output. */

@@ -12,6 +12,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.ScrubFacts;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -136,7 +137,8 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
         facts(server)
             .filter(_ -> heard.lateness().isKnown())
             .map(facts ->
-                CopyRetention.of(record, server, facts.retention(), heard.lateness().schedules())));
+                CopyRetention.of(record, server, facts.retention(), heard.lateness().schedules())),
+        facts(server).flatMap(Reply.VolumeFacts::scrub).map(ScrubFacts::unreadSince));
   }
 
   private List<String> fedBy(String server) {

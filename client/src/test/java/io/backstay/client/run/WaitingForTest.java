@@ -63,7 +63,7 @@ class WaitingForTest {
             RefusalFailure.unanswered(failure));
     var status =
         new RunStatus(
-            OperationKind.RESTORE, "vol0", "planning", null, null, null, null, null, null);
+            OperationKind.RESTORE, "vol0", "planning", null, null, null, null, null, null, null);
 
     assertThat(RunFollower.trouble(Optional.of(status), List.of(planning)))
         .map(WaitingFor::text)

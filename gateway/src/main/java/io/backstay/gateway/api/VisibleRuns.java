@@ -7,6 +7,8 @@ import io.backstay.client.schedule.ListedSchedule;
 import io.backstay.model.Names;
 import io.backstay.model.Pass;
 import io.backstay.wire.Cbor;
+import io.backstay.workflow.ChangeDisk;
+import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.RecoverRaft;
 import java.util.List;
 import java.util.Optional;
@@ -23,8 +25,9 @@ record VisibleRuns(Pass pass, Set<String> all) {
    * @param volumes a run's volumes, separated by commas. A run for a pattern is never visible
    */
   boolean covers(String workflowType, Optional<String> volumes) {
-    // This run names a cluster instead of a volume.
-    if (workflowType.equals(RecoverRaft.class.getSimpleName())) return false;
+    // These runs name a cluster or an archive instead of a volume.
+    if (Stream.of(RecoverRaft.class, ChangeDisk.class, CheckObjects.class)
+        .anyMatch(type -> type.getSimpleName().equals(workflowType))) return false;
     return volumes.isPresent()
         && Stream.of(volumes.get().split(",", -1))
             .allMatch(name -> all.contains(name) && pass.covers(name));

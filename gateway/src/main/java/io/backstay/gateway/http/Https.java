@@ -47,14 +47,7 @@ final class Https {
 
   /** Runs until it is interrupted. */
   void followRenewals() {
-    try {
-      while (true) {
-        time.sleep(RELOAD_EVERY);
-        reload();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    time.repeat(RELOAD_EVERY, this::reload);
   }
 
   /** Keeps the current certificate if the files are unusable, as in the middle of a renewal. */

@@ -99,14 +99,7 @@ public final class WebServer implements AutoCloseable {
   }
 
   private void closeIdle() {
-    try {
-      while (true) {
-        time.sleep(Duration.ofSeconds(1));
-        connections.closeSurplus();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    time.repeat(Duration.ofSeconds(1), connections::closeSurplus);
   }
 
   /** Answers a request that Jetty has rejected. Jetty's own page would quote the request. */

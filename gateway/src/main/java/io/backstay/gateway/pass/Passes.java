@@ -10,7 +10,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Revocations;
 import io.backstay.model.Signed;
-import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -200,14 +199,7 @@ public final class Passes implements AutoCloseable {
   /** Waits briefly for the catalog, and returns the code of its refusal, if any. */
   private Optional<RefusalCode> deliver(Command command) throws InterruptedException {
     AtomicReference<Optional<RefusalCode>> refused = new AtomicReference<>(Optional.empty());
-    Gate answered = time.gate();
-    time.fork(
-        "tell the catalog",
-        () -> {
-          refused.set(send(command));
-          answered.open();
-        });
-    answered.await(CATALOG_WAIT);
+    time.forkAll("tell the catalog", List.of(() -> refused.set(send(command)))).await(CATALOG_WAIT);
     return refused.get();
   }
 

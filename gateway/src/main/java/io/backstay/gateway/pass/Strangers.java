@@ -1,13 +1,10 @@
 package io.backstay.gateway.pass;
 
 import io.backstay.client.console.PassText;
-import io.backstay.model.Bytes;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import io.backstay.wire.Cbor;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.concurrent.Semaphore;
@@ -25,7 +22,7 @@ final class Strangers {
   private final Semaphore turn = new Semaphore(1, true);
 
   /** Hashes of the tokens that were valid at their last use, least recently used first. */
-  private final SequencedSet<Bytes> known = new LinkedHashSet<>();
+  private final SequencedSet<String> known = new LinkedHashSet<>();
 
   interface Check<T> {
     T run() throws RefusedException;
@@ -50,7 +47,7 @@ final class Strangers {
 
   /** Like {@link #inTurn}, but at once if the token is known. */
   <T> T check(PassText.Token token, Check<T> check) throws RefusedException {
-    Bytes hash = hash(token);
+    String hash = Cbor.hash(token.text());
     try {
       T result = isKnown(hash) ? check.run() : inTurn(check);
       remember(hash);
@@ -62,29 +59,19 @@ final class Strangers {
   }
 
   void welcome(PassText.Token token) {
-    remember(hash(token));
+    remember(Cbor.hash(token.text()));
   }
 
-  private synchronized boolean isKnown(Bytes hash) {
+  private synchronized boolean isKnown(String hash) {
     return known.contains(hash);
   }
 
-  private synchronized void remember(Bytes hash) {
+  private synchronized void remember(String hash) {
     known.addLast(hash);
     if (known.size() > KNOWN_MAX) known.removeFirst();
   }
 
-  private synchronized void forget(Bytes hash) {
+  private synchronized void forget(String hash) {
     known.remove(hash);
-  }
-
-  private static Bytes hash(PassText.Token token) {
-    try {
-      return Bytes.of(
-          MessageDigest.getInstance("SHA-256")
-              .digest(token.text().getBytes(StandardCharsets.US_ASCII)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e);
-    }
   }
 }

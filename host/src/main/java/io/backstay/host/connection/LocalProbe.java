@@ -1,5 +1,6 @@
 package io.backstay.host.connection;
 
+import io.backstay.authority.WebCertificate;
 import io.backstay.client.status.Host;
 import io.backstay.client.status.HostFacts;
 import io.backstay.client.status.HostProbe;
@@ -14,6 +15,7 @@ import io.backstay.host.supervisor.LastOutput;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.host.supervisor.Processes;
+import io.backstay.model.WebAddress;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -70,10 +72,23 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
     return new HostFacts.LocalProcess(
         pid,
         pid.filter(table::isStopped).isPresent(),
+        pid.filter(table::isStuck).isPresent(),
         pid.flatMap(ProcessHandle::of).flatMap(process -> process.info().startInstant()),
         new LastOutput(layout).of(name),
         log.toString(),
-        new MachineCertificates(layout, group).daysLeft(name, now));
+        new MachineCertificates(layout, group).daysLeft(name, now),
+        Optional.ofNullable(group.consoles().get(name))
+            .flatMap(WebAddress::tls)
+            .flatMap(LocalProbe::end));
+  }
+
+  /** Empty if the files are unreadable, as they are for a moment during a renewal. */
+  private static Optional<Instant> end(WebAddress.Tls files) {
+    try {
+      return Optional.of(WebCertificate.read(files).end());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 
   @Override

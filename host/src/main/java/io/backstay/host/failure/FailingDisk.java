@@ -4,13 +4,16 @@ import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Mounts;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /**
  * Simulates a failed disk for the directory of a server (rule P18). During the failure, every
@@ -41,6 +44,18 @@ public record FailingDisk(Path directory, BooleanSupplier fails) {
                     : invoke(real, method, arguments));
   }
 
+  /** The disks of a pool. Each one fails while its mount point matches the predicate. */
+  static Mounts over(Mounts real, Predicate<String> fails) {
+    return (Mounts)
+        proxy(
+            Mounts.class,
+            (method, arguments) ->
+                arguments != null && arguments[0] instanceof String path
+                    ? new FailingDisk(Path.of(path), () -> fails.test(path))
+                        .failing(real, method, arguments)
+                    : invoke(real, method, arguments));
+  }
+
   /** For {@link Devices}, the first argument is the path. */
   private boolean isHere(Object... arguments) {
     return arguments != null
@@ -54,8 +69,12 @@ public record FailingDisk(Path directory, BooleanSupplier fails) {
     if (mayFail && !method.getName().equals("close") && fails.getAsBoolean())
       throw new IOException(
           "%s: Input/output error (%s; simulated)"
-              .formatted(real instanceof Devices ? arguments[0] : real, method.getName()));
+              .formatted(
+                  real instanceof Devices || real instanceof Mounts ? arguments[0] : real,
+                  method.getName()));
     Object result = invoke(real, method, arguments);
+    if (result instanceof Optional<?> some && some.orElse(null) instanceof Directory found)
+      return Optional.of(over(found));
     Class<?> type = method.getReturnType();
     return WRAPPED.contains(type)
         ? proxy(type, (value, given) -> failing(result, value, given))

@@ -1,6 +1,7 @@
 package io.backstay.host.failure;
 
 import io.backstay.client.status.SimulatedFailure;
+import io.backstay.seam.Mounts;
 import io.backstay.seam.Time;
 import io.backstay.wire.Network;
 import java.io.IOException;
@@ -39,21 +40,14 @@ public final class OwnFailures {
       if (!has(SimulatedFailure.Kind.SERVER)) break;
       time.sleep(SimulatedFailures.LOOK_EVERY);
     }
-    time.fork("simulated failures", this::follow);
+    time.fork("simulated failures", () -> time.repeat(SimulatedFailures.LOOK_EVERY, this::follow));
   }
 
   private void follow() {
-    try {
-      while (true) {
-        time.sleep(SimulatedFailures.LOOK_EVERY);
-        look();
-        // Shutdown hooks do not run, as after a crash.
-        if (has(SimulatedFailure.Kind.SERVER)) Runtime.getRuntime().halt(KILLED);
-        network.ifPresent(CutNetwork::look);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    look();
+    // Shutdown hooks do not run, as after a crash.
+    if (has(SimulatedFailure.Kind.SERVER)) Runtime.getRuntime().halt(KILLED);
+    network.ifPresent(CutNetwork::look);
   }
 
   private void look() {
@@ -74,7 +68,7 @@ public final class OwnFailures {
   }
 
   private boolean has(SimulatedFailure.Kind kind) {
-    return current.stream().anyMatch(one -> one.kind() == kind);
+    return current.stream().anyMatch(one -> one.kind() == kind && one.disk().isEmpty());
   }
 
   private boolean isCutFrom(String other) {
@@ -86,6 +80,12 @@ public final class OwnFailures {
   /** The disk that holds the server's directory, subject to simulated failures. */
   public FailingDisk disk(Path directory) {
     return new FailingDisk(directory, () -> has(SimulatedFailure.Kind.DISK));
+  }
+
+  /** The disks of an archive's pool, subject to simulated failures. */
+  public Mounts over(Mounts real) {
+    return FailingDisk.over(
+        real, path -> current.stream().anyMatch(one -> one.disk().equals(Optional.of(path))));
   }
 
   public Network over(Network real) {

@@ -9,6 +9,8 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +21,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class GuestFileSystems implements FileSystems {
   private static final Logger LOG = LoggerFactory.getLogger(GuestFileSystems.class);
+
+  private static final List<String> PROGRAMS =
+      List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv");
 
   private final Tools tools;
   private final Time time;
@@ -34,9 +39,18 @@ public final class GuestFileSystems implements FileSystems {
     this.prefix = "backstay-files-%s-".formatted(archive);
   }
 
+  /** Why an archive on this host could not read single files; empty if it could. */
+  public static Optional<String> obstacle(Tools tools) {
+    return tools
+        .missing(PROGRAMS)
+        .map(missing ->
+            "archives on this host cannot restore single files without %s; on Debian and Ubuntu: apt install %s"
+                .formatted(missing, MountedExport.PACKAGES));
+  }
+
   @Override
   public Disk open(String nbdUri) throws RefusedException, IOException, InterruptedException {
-    tools.require(MountedExport.PACKAGES, "nbdfuse", "nbdkit", "fusermount3", "setpriv");
+    tools.require(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
     Path directory = Files.createTempDirectory(prefix);
     UnprivilegedUser user = UnprivilegedUser.of(tools, directory, opened.incrementAndGet());
     return PointFiles.of(tools, user, new MountedExport(tools, time, user, nbdUri, directory));

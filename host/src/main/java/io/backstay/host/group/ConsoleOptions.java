@@ -73,7 +73,7 @@ public record ConsoleOptions(
     String next =
         "specify a valid certificate chain and its key with --console-cert and --console-key";
     try {
-      Instant end = WebCertificate.read(files).chain().getFirst().getNotAfter().toInstant();
+      Instant end = WebCertificate.read(files).end();
       if (end.isBefore(now))
         throw refused("%s expired at %s".formatted(files.certificateFile(), end), next);
     } catch (IOException e) {

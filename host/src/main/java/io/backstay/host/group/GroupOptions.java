@@ -21,6 +21,7 @@ import java.util.Set;
  * @param address address for connections from other hosts; empty to keep the group's setting
  * @param listen IP address that the servers listen on; used only with {@code address}
  * @param console settings of the gateways
+ * @param disks the pools of new archives
  */
 public record GroupOptions(
     Optional<String> temporal,
@@ -31,7 +32,8 @@ public record GroupOptions(
     boolean test,
     Optional<String> address,
     String listen,
-    ConsoleOptions console) {
+    ConsoleOptions console,
+    DiskOptions disks) {
   public static final GroupOptions DEFAULT =
       new GroupOptions(Optional.empty(), Optional.empty(), Optional.empty());
   private static final String NAMESPACE = "backstay";
@@ -76,7 +78,8 @@ public record GroupOptions(
         test,
         address,
         listen,
-        ConsoleOptions.UNCHANGED);
+        ConsoleOptions.UNCHANGED,
+        DiskOptions.NONE);
   }
 
   /** The defaults for a group that must stop with this process, even if the process is killed. */
@@ -96,7 +99,8 @@ public record GroupOptions(
         test,
         Optional.of(newAddress),
         Hosts.EVERYWHERE,
-        console);
+        console,
+        disks);
   }
 
   public String temporalNamespace() {
@@ -108,12 +112,17 @@ public record GroupOptions(
     Map<Role, Integer> numbers = new HashMap<>(servers);
     numbers.put(role, number);
     return new GroupOptions(
-        temporal, namespace, onlyWhile, numbers, labels, test, address, listen, console);
+        temporal, namespace, onlyWhile, numbers, labels, test, address, listen, console, disks);
   }
 
   public GroupOptions with(ConsoleOptions newConsole) {
     return new GroupOptions(
-        temporal, namespace, onlyWhile, servers, labels, test, address, listen, newConsole);
+        temporal, namespace, onlyWhile, servers, labels, test, address, listen, newConsole, disks);
+  }
+
+  public GroupOptions with(DiskOptions newDisks) {
+    return new GroupOptions(
+        temporal, namespace, onlyWhile, servers, labels, test, address, listen, console, newDisks);
   }
 
   /** The number of servers per role that a new group starts with. */

@@ -6,6 +6,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -59,11 +60,20 @@ public final class Roster {
   public List<Seat> more(Role role, int count) {
     List<String> names = names(role);
     return Stream.iterate(0, i -> i + 1)
-        .map(i -> "" + role.word().charAt(0) + i)
+        .map(i -> initial(role) + i)
         .filter(name -> !names.contains(name) && !taken.contains(name))
         .limit(count)
         .map(name -> new Seat(name, role))
         .toList();
+  }
+
+  /** Those of the names that {@link #more} gives to servers of a role. */
+  public static List<String> named(Role role, Collection<String> names) {
+    return names.stream().filter(name -> name.startsWith(initial(role))).toList();
+  }
+
+  private static String initial(Role role) {
+    return role.word().substring(0, 1);
   }
 
   List<ServerRecord> with(List<ServerRecord> added) {

@@ -2,7 +2,9 @@ package io.backstay.host.group;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.backstay.device.LinuxMounts;
 import io.backstay.device.SmallFile;
+import io.backstay.device.Tools;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -55,13 +57,16 @@ public final class Setup implements Closeable {
   }
 
   public GroupFile make(GroupOptions options) throws IOException, RefusedException {
+    NewPools pools = planPools(options);
     layout.make();
     GroupFile group = layout.exists() ? existing(options) : choose(options);
+    pools.create(group, time);
     group = withConsoles(group, options.console());
     Path caFile =
         group.isOfFirstHost() ? certificates(group) : layout.authority().resolve("ca.crt");
     if (group.temporal().embedded()) group = TemporalServer.configure(layout, group);
-    for (ServerRecord server : group.servers()) configuration(group, server, caFile);
+    for (ServerRecord server : group.servers())
+      configuration(group, server, caFile, pools.of(server.name()));
     return group;
   }
 
@@ -96,6 +101,25 @@ public final class Setup implements Closeable {
     GroupFile group = GroupFile.read(layout);
     int gateways = options.servers().getOrDefault(Role.GATEWAY, group.servers(Role.GATEWAY).size());
     options.console().requireUsable(gateways, List.copyOf(group.consoles().values()), time.now());
+  }
+
+  /** Refuses disks that cannot form the pools of the new archives. Changes nothing. */
+  public NewPools planPools(GroupOptions options) throws IOException, RefusedException {
+    List<String> names = new ArrayList<>();
+    List<Roster.Seat> seats;
+    if (layout.exists()) {
+      GroupFile group = GroupFile.read(layout);
+      group.servers().forEach(server -> names.add(server.name()));
+      seats = lacking(group, options);
+    } else seats = new Roster(List.of(), Set.of()).lacking(options.servers());
+    seats.forEach(seat -> names.add(seat.name()));
+    LinuxMounts mounts = new LinuxMounts(new Tools(""));
+    boolean isTest = layout.exists() ? GroupFile.read(layout).test() : options.test();
+    return NewPools.plan(
+        layout,
+        Roster.named(Role.ARCHIVE, names),
+        options.disks(),
+        isTest ? mounts.withStandIns() : mounts);
   }
 
   /** Whether {@link #make} would add servers to an existing group. */
@@ -288,7 +312,7 @@ public final class Setup implements Closeable {
     GroupFile moved = group.following(catalog);
     readdress(moved);
     for (ServerRecord server : moved.servers())
-      configuration(moved, server, layout.authority().resolve("ca.crt"));
+      configuration(moved, server, layout.authority().resolve("ca.crt"), Optional.empty());
     moved.write(layout);
   }
 
@@ -409,7 +433,9 @@ public final class Setup implements Closeable {
     else authority.issueSigning(name, role, directory);
   }
 
-  private void configuration(GroupFile group, ServerRecord server, Path caFile) throws IOException {
+  private void configuration(
+      GroupFile group, ServerRecord server, Path caFile, Optional<ServerConfig.Disks> pool)
+      throws IOException {
     Path file = layout.config(server.name());
     Optional<ServerConfig.Temporal> temporal =
         server.role() == Role.WORKER ? Optional.of(temporal(group)) : Optional.empty();
@@ -437,7 +463,8 @@ public final class Setup implements Closeable {
             temporal,
             null,
             Optional.empty(),
-            web);
+            web,
+            pool);
     SmallFile.replace(file, Cbor.json().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 

@@ -20,6 +20,7 @@ import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -50,15 +51,22 @@ public final class CopiesElsewhere {
     if (here.isPresent()) storeLater(copies(layout, here.get()), here.get(), layout);
   }
 
-  /** Fetches the newest copy for a host that has no operator keys yet. */
-  public void fetch(RecoveryKit kit, Layout into) throws IOException, InterruptedException {
+  /**
+   * Fetches the newest copy for a host that has no operator keys yet.
+   *
+   * @param kitFile if it is on a disk of a pool, the copy next to it counts too
+   */
+  public void fetch(RecoveryKit kit, Path kitFile, Layout into)
+      throws IOException, InterruptedException {
     if (kit.catalog().isEmpty()) return;
     // The requests need the kit's keys, which must not be installed in the group's directory yet.
     Path keys = Files.createTempDirectory(Files.createDirectories(into.directory()), "asking-");
     try {
       kit.restore(keys);
       Optional<CatalogCopy> here = newestIn(into, kit.group());
-      List<CatalogCopy> copies = copies(new Layout(keys), kit.catalog().get());
+      List<CatalogCopy> copies = new ArrayList<>(copies(new Layout(keys), kit.catalog().get()));
+      Authority authority = authority(new Layout(keys), kit.group());
+      nextTo(kitFile).filter(copy -> isProven(copy, authority)).ifPresent(copies::add);
       if (here.isPresent()) storeLater(copies, here.get(), into);
       else storeNewest(copies.stream(), kit.catalog().get(), into);
     } finally {
@@ -66,6 +74,17 @@ public final class CopiesElsewhere {
         for (Path file : files.sorted(Comparator.reverseOrder()).toList()) Files.delete(file);
       }
     }
+  }
+
+  private static Optional<CatalogCopy> nextTo(Path kitFile) throws IOException {
+    Path file = kitFile.resolveSibling(CatalogCopy.FILE);
+    return Files.isRegularFile(file)
+        ? CatalogCopy.read(Files.readAllBytes(file), file.toString())
+        : Optional.empty();
+  }
+
+  private static Authority authority(Layout keys, String group) throws IOException {
+    return Authority.load(group, keys.authority().resolve("ca.crt"));
   }
 
   /** A copy from another history, such as a rehearsal, may have higher revisions (rule J5). */
@@ -107,7 +126,7 @@ public final class CopiesElsewhere {
             .filter(name -> !group.has(name))
             .toList();
     if (others.isEmpty()) return List.of();
-    Authority authority = Authority.load(group.group(), keys.authority().resolve("ca.crt"));
+    Authority authority = authority(keys, group.group());
     Queue<CatalogCopy> copies = new ConcurrentLinkedQueue<>();
     try (GroupConnection connection = new GroupConnection(keys, time)) {
       Servers servers = connection.servers(group);

@@ -108,6 +108,8 @@ public final class Group {
         Setup setup = new Setup(layout, time)) {
       setup.requireConsole(options);
       if (setup.wouldMove(options) && lives(GroupFile.read(layout))) throw stillRuns();
+      // Disks that turn out to belong to another pool must leave an existing group as it is.
+      if (layout.exists()) setup.planPools(options).create(GroupFile.read(layout), time);
       // The old supervisor knows only the existing servers. Stop it before the group changes, so
       // that no supervisor ever manages fewer servers than the group has. The servers keep running.
       if (setup.wouldAdd(options) || isSupervisorOld()) endSupervisor(say);

@@ -47,9 +47,21 @@ public final class ProcessTable {
 
   /** Whether the process is stopped by a signal such as SIGSTOP. */
   public boolean isStopped(long pid) {
+    return hasState(pid, "T");
+  }
+
+  /**
+   * Whether the process has exited, but some of its threads have not. A thread cannot end while it
+   * waits for a disk.
+   */
+  public boolean isStuck(long pid) {
+    return hasState(pid, "Z") && find(pid).isPresent();
+  }
+
+  private boolean hasState(long pid, String state) {
     try {
       String stat = Files.readString(proc.resolve(Long.toString(pid)).resolve("stat"));
-      return stat.startsWith("T", stat.lastIndexOf(')') + 2);
+      return stat.startsWith(state, stat.lastIndexOf(')') + 2);
     } catch (IOException e) {
       return false;
     }

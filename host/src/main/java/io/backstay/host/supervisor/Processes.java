@@ -60,6 +60,10 @@ public final class Processes {
     new CrashLog(layout).forget(name);
   }
 
+  boolean isStuck(ProcessIdentity process) {
+    return table.isStuck(process.pid());
+  }
+
   boolean alive(ProcessIdentity process) {
     return table.alive(process);
   }

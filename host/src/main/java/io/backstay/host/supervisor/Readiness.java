@@ -1,5 +1,6 @@
 package io.backstay.host.supervisor;
 
+import io.backstay.client.status.HostFacts;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Member;
@@ -184,6 +185,12 @@ final class Readiness {
 
   private RefusedException failed(
       Check check, String how, Optional<String> words, IOException last) {
+    Processes processes = new Processes(layout, ProcessTable.ofThisMachine());
+    if (processes.find(check.name()).filter(processes::isStuck).isPresent())
+      return new RefusedException(
+          Refusal.of(RefusalCode.UNREACHABLE, check.name() + " " + how)
+              .found(HostFacts.LocalProcess.STUCK)
+              .next(HostFacts.LocalProcess.UNSTICK));
     return new RefusedException(
         Refusal.of(RefusalCode.UNREACHABLE, check.name() + " " + how)
             .attempted("start the group in " + layout.directory())

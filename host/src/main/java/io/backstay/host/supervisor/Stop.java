@@ -1,5 +1,6 @@
 package io.backstay.host.supervisor;
 
+import io.backstay.client.status.HostFacts;
 import io.backstay.seam.Time;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,6 +27,14 @@ record Stop(Processes processes, Time time) {
     for (String name : names) {
       for (ProcessIdentity process : processes.findAll(name)) {
         if (ended(process)) say.accept(name + " stopped");
+        else if (processes.isStuck(process))
+          left.add(
+              "%s (pid %d): %s; %s"
+                  .formatted(
+                      name,
+                      process.pid(),
+                      HostFacts.LocalProcess.STUCK,
+                      HostFacts.LocalProcess.UNSTICK));
         else left.add("%s (pid %d)".formatted(name, process.pid()));
       }
       processes.forgetCrashes(name);

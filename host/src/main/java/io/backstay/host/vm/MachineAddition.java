@@ -113,7 +113,13 @@ public record MachineAddition(
           .schedules()
           .addPolicy(
               new NewPolicy(
-                  policy, all, interval.get(), Optional.empty(), List.of(), Optional.empty()));
+                  policy,
+                  all,
+                  interval.get(),
+                  Optional.empty(),
+                  List.of(),
+                  Optional.empty(),
+                  Optional.empty()));
     follower.follow(
         client
             .runs()

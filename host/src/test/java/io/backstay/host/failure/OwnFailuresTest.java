@@ -9,6 +9,7 @@ import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
+import io.backstay.seam.Mounts;
 import io.backstay.seam.Time;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
@@ -22,7 +23,9 @@ import java.net.ConnectException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -71,6 +74,56 @@ class OwnFailuresTest {
       file.append(ByteBuffer.allocate(1));
       assertThat(file.sizeBytes()).isEqualTo(1);
     }
+  }
+
+  @Test
+  void oneDiskOfAPoolFailsWithItsOpenFiles() throws IOException {
+    MemoryDisk real = new MemoryDisk();
+    Mounts mounts =
+        FailingDisk.over(
+            new Mounts() {
+              @Override
+              public Optional<Directory> open(String path) {
+                return Optional.of(create(path));
+              }
+
+              @Override
+              public void requireBlank(String path, Collection<String> others) {}
+
+              @Override
+              public Directory create(String path) {
+                return real.directory(path);
+              }
+
+              @Override
+              public Optional<String> warning(String path) {
+                return Optional.empty();
+              }
+            },
+            path -> failing.get() && path.equals("/d1"));
+    try (AppendFile first = mounts.open("/d1").orElseThrow().append("shard");
+        AppendFile other = mounts.open("/d10").orElseThrow().append("shard")) {
+      failing.set(true);
+      assertThatThrownBy(first::sync).hasMessageContaining("simulated)");
+      assertThatThrownBy(() -> mounts.open("/d1"))
+          .hasMessageStartingWith("/d1: Input/output error");
+      other.sync();
+      failing.set(false);
+      first.sync();
+    }
+  }
+
+  @Test
+  void severalDisksOfAPoolCanFailAtOnce(@TempDir Path directory) throws IOException {
+    SimulatedFailures failures = new SimulatedFailures(directory);
+    for (String disk : List.of("/mnt/d1", "/mnt/d2"))
+      failures.begin(
+          new SimulatedFailure(
+              SimulatedFailure.Kind.DISK, List.of("a0"), T, T.plusSeconds(1), Optional.of(disk)));
+    assertThat(failures.at(T))
+        .extracting(SimulatedFailure::what)
+        .containsExactlyInAnyOrder(
+            "a0 is getting I/O errors from /mnt/d1", "a0 is getting I/O errors from /mnt/d2");
   }
 
   @Test

@@ -64,6 +64,14 @@ class ProcessTableTest {
   }
 
   @Test
+  void aZombieIsStuckOnlyWhileItHasOtherThreads() throws IOException {
+    process(42, "java", 'Z', 3, 777);
+    process(43, "java", 'Z', 1, 777);
+    process(44, "java", 'D', 3, 777);
+    assertThat(List.of(42L, 43L, 44L)).filteredOn(table::isStuck).containsExactly(42L);
+  }
+
+  @Test
   void aZombieProcessIsNotAlive() throws IOException {
     process(42, "java", 'Z', 777);
     assertThat(table.find(42)).isEmpty();

@@ -14,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -66,31 +67,36 @@ public final class DiffStore {
   private final DiffPins pins = new DiffPins();
   private final Recognition recognition;
 
-  private DiffStore(Directory directory, ChainMemory memory) throws IOException {
-    Directory index = LateDirectory.of(directory, INDEX);
+  private DiffStore(Directory directory, Optional<Directory> cache, ChainMemory memory)
+      throws IOException {
+    Directory index = LateDirectory.of(cache.orElse(directory), INDEX);
+    Directory scratch = cache.isPresent() ? index : directory;
     this.directory = directory;
     this.leftOut = new UnreadableDiffs(directory);
     this.applied = new AppliedCuts(directory, memory);
     this.segments = new SegmentFiles(directory, index, memory);
-    this.indexes = new ExtentIndexes(index, directory, this::temporary, memory);
+    this.indexes = new ExtentIndexes(index, scratch, this::temporary, memory);
     this.diffs = new DiffSet(segments::of);
     this.recognition = new Recognition(directory, diffs, applied, memory, this::isIntact);
     this.unfinished = new Unfinished(directory);
   }
 
-  /** Like {@link #open(Directory, ChainMemory)}, but the store does not share its memory. */
+  /** Opens a store that has its index next to the diffs, and does not share its memory. */
   public static DiffStore open(Directory volume) throws IOException {
-    return open(volume, new ChainMemory());
+    return open(volume, Optional.empty(), new ChainMemory());
   }
 
   /**
    * Opens the diffs of the volume, and completes any changes that were interrupted before a
    * restart. This lists the directory, and reads the sidecars that the index does not cover.
+   *
+   * @param cache where to keep the index; empty to keep it next to the diffs
    */
-  public static DiffStore open(Directory volume, ChainMemory memory) throws IOException {
+  public static DiffStore open(Directory volume, Optional<Directory> cache, ChainMemory memory)
+      throws IOException {
     Directory directory = LateDirectory.of(volume, DIRECTORY);
     volume.sync();
-    DiffStore store = new DiffStore(directory, memory);
+    DiffStore store = new DiffStore(directory, cache, memory);
     try {
       store.indexes.deleteDrafts();
       store.listing().readAll(store.segments.found());
@@ -305,6 +311,22 @@ public final class DiffStore {
    */
   public DiffSidecar sidecar(KeptDiff kept) throws IOException {
     return kept.sidecar(directory);
+  }
+
+  /**
+   * Compares the two copies in a diff's sidecar. If one is damaged, rewrites the file and returns
+   * true.
+   */
+  public boolean mendSidecar(KeptDiff kept) throws IOException {
+    byte[] bytes = directory.read(kept.sidecarName());
+    int half = bytes.length / 2;
+    if (Arrays.equals(bytes, 0, half, bytes, half, bytes.length)) return false;
+    try (var _ = changing.hold()) {
+      if (diffs.find(kept).isEmpty()) return false;
+      LOG.warn("{}: rewriting {}, which is damaged", directory.description(), kept.sidecarName());
+      directory.publish(kept.sidecarName(), sidecar(kept).encodeTwice());
+      return true;
+    }
   }
 
   /** Recognises diffs and cuts that are already stored. */

@@ -172,6 +172,12 @@ public record ArchiveVolume(
         .change(fields -> fields.checks = checks.after(entry));
   }
 
+  /** Drops reports of damage that no longer exists. */
+  public ArchiveVolume withoutDoubts(Predicate<LedgerEntry> over) {
+    List<LedgerEntry> left = checks.doubts().stream().filter(over.negate()).toList();
+    return change(fields -> fields.checks = new CheckResults(left, checks.proven()));
+  }
+
   /** Running operations are not carried over to the renamed volume. */
   @Override
   public Optional<ArchiveVolume> named(String newName) {

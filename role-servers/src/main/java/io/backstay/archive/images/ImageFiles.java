@@ -28,7 +28,7 @@ public record ImageFiles(BlockDevice image, Sidecar sidecar, long sizeBytes) imp
   private static final int COPIED_BYTES = 64 << 10;
   private static final Pattern NAME = Pattern.compile("image-(\\d{6,18})\\.");
 
-  private static String raw(long serial) {
+  public static String raw(long serial) {
     return "image-%06d.raw".formatted(serial);
   }
 

@@ -30,13 +30,13 @@ public final class ImageNote {
 
   /** The note is durable when this returns. An unreadable note is replaced. */
   public static void write(Directory directory, Image image) throws IOException {
-    Image noted = noted(image);
-    if (!isWritten(directory, noted)) file(directory, image.serial()).publish(noted);
+    if (!isWritten(directory, image)) file(directory, image.serial()).publish(noted(image));
   }
 
-  private static boolean isWritten(Directory directory, Image noted) {
+  /** Whether the note is readable and up to date. */
+  public static boolean isWritten(Directory directory, Image image) {
     try {
-      return read(directory, noted.serial()).equals(Optional.of(noted));
+      return read(directory, image.serial()).equals(Optional.of(noted(image)));
     } catch (IOException e) {
       return false;
     }

@@ -10,6 +10,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.zip.CRC32C;
@@ -58,7 +59,7 @@ public final class Sidecar implements Closeable {
   static final int HEADER_BYTES = 4096;
 
   /** Maximum number of entries read at once (16 KiB). */
-  static final int ENTRIES_MAX = 128;
+  public static final int ENTRIES_MAX = 128;
 
   private final Files files;
   private final SidecarFormat format;
@@ -281,6 +282,65 @@ public final class Sidecar implements Closeable {
       break;
     }
     return slots;
+  }
+
+  /**
+   * Whether both files agree about the {@link #ENTRIES_MAX} ranges from {@code first}, and about
+   * their map. Other reads use the copy only when the first file is damaged.
+   */
+  public boolean agrees(long first) {
+    return pages(first).stream().allMatch(Page::agrees);
+  }
+
+  /**
+   * Rewrites the pages that {@link #agrees} objects to, from the intact slots of both files.
+   * Nothing else may write to the sidecar meanwhile.
+   */
+  public void mend(long first) throws IOException {
+    for (Page page : pages(first)) {
+      if (page.agrees() || page.first.isEmpty() && page.copy.isEmpty()) continue;
+      Slots slots = new Slots(page.number, page.first.or(page::copy).orElseThrow().toArray());
+      page.copy.ifPresent(copy -> slots.repairFrom(new Slots(page.number, copy.toArray())));
+      write(page.position, slots.content());
+    }
+    flush();
+  }
+
+  /** A page in both files; empty where it is unreadable. {@code number} is its first slot. */
+  private record Page(long position, long number, Optional<Bytes> first, Optional<Bytes> copy) {
+    boolean agrees() {
+      return first.equals(copy);
+    }
+  }
+
+  private List<Page> pages(long first) {
+    List<Page> pages = new ArrayList<>();
+    if (hasMaps()) pages.add(page(format.mapPosition(first), HoleMap.firstSlot(first)));
+    long end = Math.min(first + ENTRIES_MAX, SidecarFormat.ranges(imageBytes));
+    for (long range = first; range < end; range += Slots.IN_PAGE)
+      pages.add(page(format.entryPosition(range), range));
+    return pages;
+  }
+
+  private Page page(long position, long number) {
+    return new Page(
+        position, number, tryToRead(files.first(), position), tryToRead(files.copy(), position));
+  }
+
+  private Optional<Bytes> tryToRead(BlockDevice device, long position) {
+    try {
+      return Optional.of(Bytes.of(read(device, position, Slots.PAGE_BYTES)));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * The first range, starting at {@code range}, that is not a hole or has a new map. A scrub can
+   * skip the ranges before it.
+   */
+  public long skipHoles(long range) throws IOException {
+    return range % HoleMap.RANGES == 0 ? range : readMap(range).skipHoles(range);
   }
 
   private byte[] read(BlockDevice device, long position, int bytes) throws IOException {

@@ -12,6 +12,7 @@ import io.backstay.model.Role;
 import io.backstay.model.Session;
 import io.backstay.model.Shipping;
 import io.backstay.model.Signed;
+import io.backstay.pool.NoRedundancyException;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.server.Authorisation;
@@ -194,7 +195,7 @@ public final class DiffIntake {
               .formatted(known.record().get().sizeBytes(), sidecar.volumeBytes()));
     try {
       store.directory(volume).requireRoom(sidecar.fileBytes());
-    } catch (NoSpaceException e) {
+    } catch (NoSpaceException | NoRedundancyException e) {
       return new Answer(Verdict.NO_SPACE, e.getMessage());
     }
     return new Answer(Verdict.ACCEPT, "");

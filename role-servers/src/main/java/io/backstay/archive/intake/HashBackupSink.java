@@ -3,6 +3,7 @@ package io.backstay.archive.intake;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.HashBackupDraft;
+import io.backstay.pool.NoRedundancyException;
 import io.backstay.seam.Guard;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.transfer.RangeHash;
@@ -72,7 +73,7 @@ final class HashBackupSink implements RangeSink {
     if (full) throw failure;
     try {
       if (bytes > 0) diff.requireRoom(bytes);
-    } catch (NoSpaceException e) {
+    } catch (NoSpaceException | NoRedundancyException e) {
       full = true;
       failure = e;
       throw e;

@@ -164,7 +164,7 @@ public final class VolumeHistories implements VolumeDiffs {
       if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
       Directory directory = store.directory(volume);
       if (!DiffStore.isLarge(directory)) {
-        opened(volume, DiffStore.open(directory, memory));
+        opened(volume, DiffStore.open(directory, store.cache(volume), memory));
         return Optional.empty();
       }
       long deadline = time.nanos() + OPENING_PATIENCE.toNanos();
@@ -179,7 +179,7 @@ public final class VolumeHistories implements VolumeDiffs {
     openers.acquireUninterruptibly();
     try {
       long began = time.nanos();
-      DiffStore diffs = DiffStore.open(directory, memory);
+      DiffStore diffs = DiffStore.open(directory, store.cache(volume), memory);
       LOG.info(
           "{}: {} diffs were opened in {} ms",
           volume,
@@ -442,6 +442,7 @@ public final class VolumeHistories implements VolumeDiffs {
     try (var _ = opening.hold()) {
       stores.remove(volume);
       quiet.forget(volume);
+      store.dropCache(volume);
       store.directory(volume).delete(DiffStore.DIRECTORY);
       store.directory(volume).sync();
     }

@@ -186,7 +186,9 @@ final class HealRun {
     try (DiffStore.Pin pin = pinned.get();
         BlockDevice device = pin.open(kept)) {
       DiffSidecar sidecar = pin.sidecar(kept);
+      long before = unhealed;
       if (!isSound(device, sidecar)) replace(diffs, kept, device, sidecar);
+      if (unhealed == before) at.scrubber().healed(volume, kept);
     } catch (DamagedDiffException e) {
       diffs.leaveOut(kept, e.getMessage());
     }
@@ -326,6 +328,7 @@ final class HealRun {
       same = Optional.empty();
     }
     at.points().lost().lookAgain(volume);
+    if (unhealed == before) at.scrubber().healed(volume, image);
     if (!isLost || unhealed == before) return;
     if (at.isReplaced(volume, image)) {
       left.subList(named, left.size()).clear();

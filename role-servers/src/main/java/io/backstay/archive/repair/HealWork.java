@@ -5,6 +5,7 @@ import io.backstay.archive.images.Image;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.points.PointImages;
 import io.backstay.archive.points.VolumeHistories;
+import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.Heal;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -25,7 +26,8 @@ public record HealWork(
     RoleParts parts,
     VolumeStore<ArchiveVolume> store,
     VolumeHistories histories,
-    PointImages points)
+    PointImages points,
+    Scrubber scrubber)
     implements Task<ArchiveVolume, Heal> {
   /** Refuses during an unfinished apply, because new data may not have its checksums yet. */
   @Override

@@ -1,5 +1,6 @@
 package io.backstay.archive.repair;
 
+import io.backstay.archive.diffs.ChainMemory;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.ArchiveVolume.State;
@@ -46,13 +47,15 @@ public final class MetadataRebuild {
 
   /**
    * @param directory the volume's directory
+   * @param cache the directory for its indexes, if they are kept elsewhere
    * @param record the volume's record from the catalog
    */
-  public static Found of(Directory directory, Signed signed, ProtectionRecord record)
+  public static Found of(
+      Directory directory, Optional<Directory> cache, Signed signed, ProtectionRecord record)
       throws IOException {
     List<String> left = new ArrayList<>();
     List<Image> images = images(directory, left);
-    DiffStore diffs = DiffStore.open(directory);
+    DiffStore diffs = DiffStore.open(directory, cache, new ChainMemory());
     diffs.damage().forEach(one -> left.add(one.toString()));
     TreeMap<Integer, Session> sessions = new TreeMap<>();
     diffs.all().lasts().forEach(kept -> sessions.put(kept.session().number(), kept.session()));

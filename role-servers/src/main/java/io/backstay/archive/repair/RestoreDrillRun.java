@@ -24,7 +24,7 @@ import java.time.Duration;
  * (rule P17). Only drills use this file name. After a crash, the next attempt replaces the file and
  * starts over, so the timing always covers a complete restore.
  *
- * @param directory the volume's directory
+ * @param directory the volume's directory, or its cache if the archive has a pool
  */
 public record RestoreDrillRun(RoleParts parts, Directory directory, Point point) {
   static final String FILE = "drill.raw";

@@ -77,6 +77,7 @@ final class ApplyRun {
   long run(RunningOperation operation) throws RefusedException, IOException, InterruptedException {
     operation.step("applying", applying.sizeBytes());
     operation.beginAt(applying.doneBytes());
+    parts.requireRedundancy();
     // Verify the new data before making the first change to the image.
     if (applying.begunBytes() == 0) diffs.compareAll();
     makeRoom();
@@ -84,6 +85,7 @@ final class ApplyRun {
     List<Change> batch = batch(applying.doneBytes());
     while (!batch.isEmpty()) {
       operation.checkpoint();
+      parts.requireRedundancy();
       long end = batch.getLast().end();
       if (end > begun) {
         begun = end;

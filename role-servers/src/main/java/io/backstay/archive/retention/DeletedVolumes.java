@@ -11,6 +11,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.pool.NoRedundancyException;
 import io.backstay.seam.Guard;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.server.RoleParts;
@@ -58,7 +59,7 @@ public final class DeletedVolumes {
     this.histories = histories;
     this.points = points;
     this.removal = new RemovalCheck(parts);
-    parts.directory().whenFull(this::deleteOldest);
+    parts.data().whenFull(this::deleteOldest);
   }
 
   // ---- clearing
@@ -176,7 +177,9 @@ public final class DeletedVolumes {
   /** Purges the oldest deleted data if the disk is full, regardless of what filled it. */
   public void makeRoom() {
     try {
-      parts.directory().requireRoom(0);
+      parts.data().requireRoom(0);
+    } catch (NoRedundancyException e) {
+      LOG.debug("nothing is purged while disks are missing: {}", e.getMessage());
     } catch (NoSpaceException e) {
       LOG.debug("no cleared volumes are left to purge to free space: {}", e.getMessage());
     } catch (IOException e) {

@@ -185,6 +185,7 @@ public record MergeWork(ArchiveParts at, RemovalCheck admission)
   DiffSidecar mergeOne(RunningOperation operation, List<KeptDiff> step)
       throws RefusedException, IOException, InterruptedException {
     String volume = operation.volume();
+    at.parts().requireRedundancy();
     try {
       return merging(volume)
           .merge(

@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -60,7 +61,7 @@ class LongHistoryTest {
 
   private DiffStore open() throws IOException {
     disk.processDeath();
-    store = DiffStore.open(disk.directory("/volume"), memory);
+    store = DiffStore.open(disk.directory("/volume"), Optional.empty(), memory);
     return store;
   }
 

@@ -5,6 +5,7 @@ import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.Generations;
 import io.backstay.chain.Snap;
+import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
@@ -13,6 +14,7 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Session;
 import io.backstay.seam.AppendFile;
+import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import io.backstay.volume.VolumeStore;
@@ -183,13 +185,19 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   public void writeDiffs(Directory directory, String volume, long version, List<String> archives)
       throws IOException {
     Directory diffs = directory.child(DiffStore.DIRECTORY);
+    ByteBuffer memory = BufferPool.aligned(MIB);
     for (long from = 0, to = 1; to <= lastGid(); to++) {
       if (!isPoint(to)) continue;
       WrittenHistory.Sent sent = diff(volume, version, archives, from, to);
       DiffSidecar sidecar = sent.sidecar();
       boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
       write(diffs, sidecar.fileName(), sidecar.encodeTwice());
-      write(diffs, sidecar.diff(isMergeable).fileName(), sent.wdiff());
+      // As the archive writes it: a pool would keep an appended file among its names.
+      try (DiffDraft draft = new DiffDraft(diffs, "draft", memory)) {
+        draft.write(ByteBuffer.wrap(sent.wdiff()));
+        draft.finish();
+        draft.rename(sidecar.diff(isMergeable).fileName());
+      }
       from = to;
     }
   }

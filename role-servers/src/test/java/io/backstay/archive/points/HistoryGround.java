@@ -8,6 +8,7 @@ import io.backstay.archive.images.PointImage;
 import io.backstay.archive.intake.Intakes;
 import io.backstay.archive.repair.MetadataRebuild;
 import io.backstay.archive.retention.DeletedVolumes;
+import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
 import io.backstay.model.OperationReport;
@@ -21,6 +22,7 @@ import io.backstay.model.Signed;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.seam.BufferPool;
+import io.backstay.seam.Directory;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import io.backstay.server.DestroyCheck;
@@ -60,10 +62,14 @@ final class HistoryGround {
   static final String VOLUME = "vol0";
   private static final int MIB = 1 << 20;
 
-  final MemoryDisk disk = new MemoryDisk();
+  MemoryDisk disk = new MemoryDisk();
   VolumeStore<ArchiveVolume> store;
   VolumeHistories histories;
   PointImages points;
+
+  /** The root of the pool that holds the volumes when the archive is next opened. */
+  Optional<Directory> poolRoot = Optional.empty();
+
   private Operations<ArchiveVolume> operations;
   private RoleParts parts;
   private int nonces;
@@ -137,7 +143,9 @@ final class HistoryGround {
                 disk.directory("/state"),
                 List.of()),
             new BufferPool(16, MIB));
-    store = new VolumeStore<>(parts.directory(), ArchiveVolume.class, ArchiveVolume::unknown);
+    parts = poolRoot.map(parts::inPool).orElse(parts);
+    Optional<Directory> caches = poolRoot.map(_ -> disk.directory("/state/caches"));
+    store = new VolumeStore<>(parts.data(), caches, ArchiveVolume.class, ArchiveVolume::unknown);
     store.load();
     histories = new VolumeHistories(store, parts.time());
     points = new PointImages(store, histories);
@@ -151,7 +159,8 @@ final class HistoryGround {
             histories,
             points,
             new EarlierVolumes(parts, store, histories, points),
-            new DeletedVolumes(parts, store, histories, points));
+            new DeletedVolumes(parts, store, histories, points),
+            new Scrubber(new ArchiveParts(parts, store, histories, points)));
     operations = new Operations<>(parts, store, role, new DestroyCheck(new LenientCatalog()));
     histories.start();
   }
@@ -168,6 +177,11 @@ final class HistoryGround {
       }
     });
     return operations;
+  }
+
+  /** Reports a crash that the test has caused itself, so that {@link #await} returns. */
+  void died() {
+    dead = true;
   }
 
   /** Cancels the planned crash. Returns whether it has happened. */
@@ -193,6 +207,7 @@ final class HistoryGround {
     MetadataRebuild.Found found =
         MetadataRebuild.of(
             disk.directory("/state/volumes/" + VOLUME),
+            Optional.empty(),
             lost.signed().orElseThrow(),
             lost.record().orElseThrow());
     openAgain();
@@ -227,6 +242,7 @@ final class HistoryGround {
         List.of("/"),
         Optional.empty(),
         new ServerConfig.Transfers(16, MIB, 5, 2),
+        Optional.empty(),
         Optional.empty(),
         Optional.empty());
   }

@@ -17,9 +17,9 @@ import java.util.Set;
 
 /** Injects each {@link Fault} into a group with continuous backup, and repairs it. */
 final class FlowFaults extends GroupFaults {
-  /** All faults except bit flips and changes to plain sources. */
+  /** All faults except bit flips and changes to plain sources. Those of pools come on top. */
   static final Set<Fault> POSSIBLE =
-      EnumSet.complementOf(EnumSet.of(Fault.ROT, Fault.SOURCE_CHANGE));
+      EnumSet.complementOf(EnumSet.of(Fault.ROT, Fault.SOURCE_CHANGE, Fault.POOL_DISK));
 
   /** With more, there would be no data left to check. */
   private static final int DISK_LOSSES_MAX = 2;

@@ -2,6 +2,8 @@ package io.backstay.sim.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.sim.SimulatedPool;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Sample;
 import io.backstay.twin.Sampled;
 import io.backstay.twin.Slow;
@@ -35,6 +37,15 @@ class FlowSimulationTest {
     Sample.ofSeeds(FIRST, IN_FIXED_SET, SEEDS).forEach(FlowSimulationTest::live);
   }
 
+  /** Rules Q13 to Q17. */
+  @Extra
+  @Sampled
+  @Test
+  void soItIsWithArchivesOnPoolsWhoseDisksFail() {
+    Sample.ofSeeds(SimulatedPool.FIRST_SEED, 2, SEEDS / 5).forEach(FlowSimulationTest::live);
+  }
+
+  @Extra
   @Test
   void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 3; seed <= 5; seed++) {

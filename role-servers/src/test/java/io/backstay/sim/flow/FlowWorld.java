@@ -113,6 +113,7 @@ public final class FlowWorld {
     this.promises = new Promises(scheduler::nanos, this::seesAll);
     this.group =
         new SimulatedGroup(scheduler, KEYS, promises, chaos::beforeDisk, landscape.seats());
+    group.addPools(seed);
     group.wire().beforeEachOperation(chaos::beforeNetwork);
     group.onBegin(this::begins);
     this.engine = new Engine(group);

@@ -1,0 +1,169 @@
+package io.backstay.cli.pool;
+
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.PoolText;
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.run.RunHandle;
+import io.backstay.client.server.PoolClient;
+import io.backstay.client.status.ServerPool;
+import io.backstay.diagnosis.Step.Disk.Verb;
+import io.backstay.model.PoolNames;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code disk status | fail | init | add | drain}. */
+@Command(
+    name = "disk",
+    description = "Show, replace, add and remove the disks of an archive's pool.",
+    footer = {
+      "  backstay disk status a0",
+      "  backstay disk fail a0 /mnt/d3",
+      "  backstay disk init a0 /mnt/d3",
+      "  backstay disk add a0 /mnt/d3"
+    })
+public final class DiskCommands {
+  private DiskCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new DiskCommands())
+        .addSubcommand(new Status().in(shell))
+        .addSubcommand(new Fail().in(shell))
+        .addSubcommand(new Init().in(shell))
+        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new Drain().in(shell));
+  }
+
+  @Command(
+      name = "status",
+      description =
+          "Show the state of each disk, how many more disks may fail, and what to do next.",
+      footer = {"  backstay disk status", "  backstay disk status a0"})
+  static final class Status extends ShellCommand {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "ARCHIVE",
+        description = "Name of the archive. Default: all archives that have a pool.")
+    private String archive;
+
+    @Override
+    public Integer call() throws Exception {
+      PoolClient client = shell.client().pools();
+      Partial<List<ServerPool>> pools =
+          archive == null
+              ? client.all()
+              : new Partial<>(List.of(new ServerPool(archive, client.facts(archive))), Map.of());
+      boolean isUnknown = pools.value().isEmpty() && !pools.missing().isEmpty();
+      return print(pools, all -> isUnknown ? "" : DiskText.of(all), "show the disks");
+    }
+  }
+
+  /** A command about one disk. */
+  abstract static class OneDisk extends ShellCommand {
+    @Parameters(index = "0", paramLabel = "ARCHIVE", description = "Name of the archive.")
+    String archive;
+
+    @Parameters(
+        index = "1",
+        paramLabel = "PATH",
+        description = "The disk's mount point on the archive's host.")
+    String path;
+  }
+
+  /** A command that changes a disk and follows the repair. */
+  abstract static class Change extends OneDisk {
+    @Option(names = "--detach", description = "Start the run and return immediately.")
+    private boolean detach;
+
+    final int follow(RunHandle<?> run) throws RefusedException, IOException, InterruptedException {
+      return new RunPrinter(shell).print(run, RunPrinter.Stay.of(detach));
+    }
+  }
+
+  @Command(
+      name = "fail",
+      description =
+          "Give up a disk for good. Its shards are rebuilt on spare disks; if there are none,"
+              + " they are rebuilt when you add a disk. To remove a disk that still works, use"
+              + " 'disk drain'. Exit code 9: some files are unreadable.",
+      footer = "  backstay disk fail a0 /mnt/d3")
+  static final class Fail extends Change {
+    @Option(
+        names = "--accept-loss",
+        description = "Give up the disk even if files become unreadable without it.")
+    private boolean acceptLoss;
+
+    @Option(names = "--yes", description = "Do not ask for confirmation.")
+    private boolean yes;
+
+    @Override
+    public Integer call() throws Exception {
+      PoolClient client = shell.client().pools();
+      String disk = PoolNames.disk(path);
+      client.requireOperator();
+      client.facts(archive);
+      String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
+      if (!yes)
+        new Confirmation(shell)
+            .ask(archive, "the shards on the disk %s of %s%s".formatted(disk, archive, lost));
+      return follow(client.fail(archive, disk, acceptLoss));
+    }
+  }
+
+  @Command(
+      name = "init",
+      description =
+          "Prepare a disk for 'disk add'. It must be a mounted, blank file system on a device"
+              + " that no other disk of the pool uses. Otherwise it is refused and left unchanged.",
+      footer = "  backstay disk init a0 /mnt/d3")
+  static final class Init extends OneDisk {
+    record Initialized(String archive, String path) {}
+
+    @Override
+    public Integer call() throws Exception {
+      shell.client().pools().init(archive, path);
+      print(
+          new Initialized(archive, PoolNames.disk(path)),
+          done ->
+              "%s: %s is initialized; next: %s"
+                  .formatted(
+                      archive, done.path(), PoolText.command(Verb.ADD, archive, done.path())));
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "add",
+      description =
+          "Add an initialized disk to the pool, and rebuild missing shards on it. A disk that"
+              + " replaces none takes new files; existing files are not moved. For a disk that is"
+              + " being drained, this stops the drain. Exit code 9: some files are unreadable.",
+      footer = "  backstay disk add a0 /mnt/d3")
+  static final class Add extends Change {
+    @Override
+    public Integer call() throws Exception {
+      return follow(shell.client().pools().add(archive, path));
+    }
+  }
+
+  @Command(
+      name = "drain",
+      description =
+          "Move a disk's shards to the other disks, then remove it from the pool. The files keep"
+              + " their redundancy meanwhile. Exit code 3: the disk still holds shards.",
+      footer = "  backstay disk drain a0 /mnt/d3")
+  static final class Drain extends Change {
+    @Override
+    public Integer call() throws Exception {
+      return follow(shell.client().pools().drain(archive, path));
+    }
+  }
+}

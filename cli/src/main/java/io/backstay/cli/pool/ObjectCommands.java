@@ -1,0 +1,124 @@
+package io.backstay.cli.pool;
+
+import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.server.PoolClient;
+import io.backstay.model.PoolNames;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.CheckObjects;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code object list | verify | repair}. */
+@Command(
+    name = "object",
+    description = "List, verify and repair the files in an archive's pool, shard by shard.",
+    footer = {
+      "  backstay object list vol0",
+      "  backstay object verify vol0/image-000000.raw",
+      "  backstay object repair vol0"
+    })
+public final class ObjectCommands {
+  private ObjectCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new ObjectCommands())
+        .addSubcommand(new ListObjects().in(shell))
+        .addSubcommand(new Verify().in(shell))
+        .addSubcommand(new Repair().in(shell));
+  }
+
+  /** A command about one file, or all files of a volume. */
+  abstract static class Files extends ShellCommand {
+    @Parameters(
+        paramLabel = "VOLUME[/FILE]",
+        description = "One file of a volume, or a volume's name for all its files.")
+    String object;
+
+    @Option(
+        names = "--archive",
+        paramLabel = "SERVER",
+        description = "The archive with the pool. Default: the volume's primary archive.")
+    private String archive;
+
+    final String archive() throws RefusedException, IOException, InterruptedException {
+      String volume = PoolNames.volumeOf(PoolNames.object(object));
+      return archive != null ? archive : shell.client().volumes().record(volume).primary();
+    }
+  }
+
+  @Command(
+      name = "list",
+      description = "List the files that a volume has in the pool.",
+      footer = "  backstay object list vol0")
+  static final class ListObjects extends Files {
+    @Override
+    public Integer call() throws Exception {
+      String archive = archive();
+      PoolClient client = shell.client().pools();
+      var pages = shell.output().new Pages<>(ListObjects::table);
+      List<Reply.PoolObject> page = client.objects(archive, object, Optional.empty());
+      while (!page.isEmpty()) {
+        pages.add(page);
+        page = client.objects(archive, object, Optional.of(page.getLast().object()));
+      }
+      pages.end("");
+      return 0;
+    }
+
+    private static String table(List<Reply.PoolObject> page) {
+      Table table = new Table("object", "size");
+      page.forEach(file -> table.row(file.object(), Quantity.bytes(file.sizeBytes())));
+      return table.toString();
+    }
+  }
+
+  /** A command that reads all shards. */
+  abstract static class Check extends Files {
+    @Option(names = "--detach", description = "Start the run and return immediately.")
+    private boolean detach;
+
+    final int follow(CheckObjects.Input input)
+        throws RefusedException, IOException, InterruptedException {
+      return new RunPrinter(shell)
+          .print(shell.client().pools().check(input), RunPrinter.Stay.of(detach));
+    }
+  }
+
+  @Command(
+      name = "verify",
+      description =
+          "Read every shard, check its checksums and the parity, and say whether the data is"
+              + " recoverable. Changes nothing. For a volume, only faulty files are shown in"
+              + " detail. Exit code 9: shards are damaged or missing.",
+      footer = {"  backstay object verify vol0/image-000000.raw", "  backstay object verify vol0"})
+  static final class Verify extends Check {
+    @Override
+    public Integer call() throws Exception {
+      return follow(new CheckObjects.Input(archive(), object, false));
+    }
+  }
+
+  @Command(
+      name = "repair",
+      description =
+          "Read every shard, and rebuild what is damaged from the other shards. Missing shards"
+              + " go to spare disks. Deletes nothing. Exit code 9: shards are still damaged or"
+              + " missing.",
+      footer = {"  backstay object repair vol0/image-000000.raw", "  backstay object repair vol0"})
+  static final class Repair extends Check {
+    @Override
+    public Integer call() throws Exception {
+      return follow(new CheckObjects.Input(archive(), object, true));
+    }
+  }
+}

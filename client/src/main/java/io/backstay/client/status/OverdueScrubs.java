@@ -1,0 +1,48 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.diagnosis.Step;
+import io.backstay.model.Names;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ScrubFacts;
+import io.backstay.workflow.VerifyAll;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Finds the archives that have not read all their data in time (rule Q1). */
+final class OverdueScrubs {
+  private OverdueScrubs() {}
+
+  /**
+   * @param volumes the answers of the servers, by name
+   */
+  static List<Problem> in(Map<String, Reply.Volumes> volumes, Instant now) {
+    List<Problem> problems = new ArrayList<>();
+    new TreeMap<>(volumes)
+        .forEach((archive, said) -> {
+          List<String> overdue =
+              said.volumes().stream()
+                  .filter(one -> one.scrub().filter(scrub -> scrub.isOverdue(now)).isPresent())
+                  .map(Reply.VolumeFacts::volume)
+                  .toList();
+          if (!overdue.isEmpty()) problems.add(problem(archive, overdue));
+        });
+    return problems;
+  }
+
+  private static Problem problem(String archive, List<String> volumes) {
+    return new Problem(
+        Problem.Kind.SCRUB_OVERDUE,
+        Problem.Subject.server(archive),
+        "some data has not been read for more than %d days, so damage may go unnoticed: %s"
+            .formatted(ScrubFacts.PERIOD.toDays(), Names.some(volumes)),
+        Remedy.byHand(
+            "if %s was stopped, its scrub catches up by itself; otherwise see its log, and scrub now"
+                .formatted(archive),
+            new Step.Run(new VerifyAll.Input(null, archive))));
+  }
+}

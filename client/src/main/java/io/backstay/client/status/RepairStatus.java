@@ -1,0 +1,32 @@
+package io.backstay.client.status;
+
+import io.backstay.client.connection.Partial;
+import io.backstay.model.Role;
+import io.backstay.wire.NewCopyFacts;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * All repairs that restore redundancy (rules Q12, Q17).
+ *
+ * @param newCopies the copies that replace those on lost archives; empty if no worker can tell
+ * @param pools the archives that have a pool of disks
+ */
+public record RepairStatus(Optional<NewCopyFacts> newCopies, List<ServerPool> pools) {
+  /** An archive that does not answer is not a missing answer: it is the subject of the report. */
+  static Partial<RepairStatus> of(StatusReport report) {
+    Map<String, String> missing = new TreeMap<>();
+    if (report.newCopies().isEmpty())
+      for (StatusReport.Server server : report.servers())
+        if (server.role() == Role.WORKER)
+          missing.put(
+              server.name(),
+              server
+                  .trouble()
+                  .orElse("it has just started, or cannot reach the catalog or Temporal"));
+    return new Partial<>(
+        new RepairStatus(report.newCopies(), ServerPool.of(report.servers())), missing);
+  }
+}

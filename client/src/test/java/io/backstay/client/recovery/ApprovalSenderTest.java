@@ -1,0 +1,57 @@
+package io.backstay.client.recovery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.activity.QuickTime;
+import io.backstay.workflow.Recover;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** An approval takes two calls, and the recovery no longer asks after the first (rule P10). */
+class ApprovalSenderTest {
+  private static final Recover.Question QUESTION =
+      new Recover.Question("q", "v", "lost", "writes", "RestoreSource", Map.of());
+
+  @ParameterizedTest
+  @ValueSource(strings = {"answer", "grant"})
+  void theRestoreIsGrantedAlthoughACallFailsOnce(String failing) throws Exception {
+    CountDownLatch granted = new CountDownLatch(1);
+    var calls =
+        new ApprovalSender.Calls() {
+          private boolean isAnswered;
+          private boolean hasFailed;
+
+          @Override
+          public Optional<Recover.Question> question(String volume) {
+            return isAnswered ? Optional.empty() : Optional.of(QUESTION);
+          }
+
+          @Override
+          public void answer(Recover.Question question) throws IOException {
+            isAnswered = true;
+            failOnce("answer");
+          }
+
+          @Override
+          public void grant(Recover.Question question) throws IOException {
+            failOnce("grant");
+            granted.countDown();
+          }
+
+          private void failOnce(String call) throws IOException {
+            if (hasFailed || !call.equals(failing)) return;
+            hasFailed = true;
+            throw new IOException("timed out");
+          }
+        };
+
+    try (var _ = new ApprovalSender(new QuickTime(), calls, Map.of("v", _ -> true))) {
+      assertThat(granted.await(1, TimeUnit.MINUTES)).isTrue();
+    }
+  }
+}

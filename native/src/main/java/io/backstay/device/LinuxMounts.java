@@ -1,0 +1,134 @@
+package io.backstay.device;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.Mounts;
+import io.backstay.seam.UnusablePathException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.Set;
+
+/** The mounted file systems of this host, as the disks of a pool (rule Q16). */
+public final class LinuxMounts implements Mounts {
+  /** The pool's directory on each disk. */
+  public static final String DIRECTORY = "backstay-pool";
+
+  /** In a test group, a directory whose name ends like this stands in for a disk (rule P18). */
+  public static final String STAND_IN = ".test-disk";
+
+  private final Smart smart;
+  private final boolean hasStandIns;
+
+  public LinuxMounts(Tools tools) {
+    this(new Smart(tools), false);
+  }
+
+  private LinuxMounts(Smart smart, boolean hasStandIns) {
+    this.smart = smart;
+    this.hasStandIns = hasStandIns;
+  }
+
+  /** For a test group. Stand-ins need no privileges, but they all fail with their file system. */
+  public LinuxMounts withStandIns() {
+    return new LinuxMounts(smart, true);
+  }
+
+  @Override
+  public Optional<Directory> open(String path) throws IOException {
+    Mount mount = mounted(path);
+    Optional<Directory> directory = FileDirectory.existing(Path.of(mount.point(), DIRECTORY));
+    // If the disk was unmounted in between, we have looked at the bare mount point.
+    if (!mounted(path).equals(mount)) throw notMounted(path);
+    return directory;
+  }
+
+  @Override
+  public void requireBlank(String path, Collection<String> others) throws IOException {
+    Mount mount = mounted(path);
+    Path point = Path.of(mount.point());
+    if (!Files.isDirectory(point) || !Files.isWritable(point))
+      throw new UnusablePathException(path + " is not a writable directory");
+    for (Path entry : LinuxStacks.list(point))
+      if (!entry.endsWith("lost+found") && !isEmptyPoolDirectory(entry))
+        throw new UnusablePathException(
+            "%s is not blank: it contains %s".formatted(path, entry.getFileName()));
+    Set<String> storage = mount.storage();
+    for (String other : others) {
+      Optional<Mount> theirs = other.equals(path) ? Optional.empty() : find(other);
+      if (theirs.isEmpty()) continue;
+      for (String shared : theirs.get().storage())
+        if (storage.contains(shared))
+          throw new UnusablePathException(
+              "%s and %s would fail together: both are on %s".formatted(path, other, shared));
+    }
+  }
+
+  /**
+   * Whether a path without links is, or is in, the directory of a pool. This needs no list of the
+   * disks, so it also covers the pools of other groups, and never waits for an unrelated disk.
+   */
+  static boolean isInPool(Path real) {
+    for (Path above = real; above != null; above = above.getParent())
+      if (above.endsWith(DIRECTORY) && Files.exists(above.resolve("label"))) return true;
+    return false;
+  }
+
+  /** Anybody may create a directory on some file systems, and could then replace our files. */
+  private static boolean isEmptyPoolDirectory(Path entry) throws IOException {
+    return entry.endsWith(DIRECTORY)
+        && Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
+        && Files.getOwner(entry).equals(Files.getOwner(Path.of("/proc/self")))
+        && LinuxStacks.list(entry).isEmpty();
+  }
+
+  @Override
+  public Directory create(String path) throws IOException {
+    FileDirectory.at(Path.of(mounted(path).point(), DIRECTORY));
+    return open(path).orElseThrow(() -> notMounted(path));
+  }
+
+  @Override
+  public Optional<String> warning(String path) throws IOException {
+    Set<String> disks = mounted(path).disks();
+    if (disks.isEmpty()) throw new IOException("no local disk was found under the file system");
+    Optional<IOException> unknown = Optional.empty();
+    for (String disk : disks) {
+      try {
+        Optional<String> warning = smart.warning("/dev/" + disk);
+        if (warning.isPresent()) return warning;
+      } catch (IOException e) {
+        unknown = Optional.of(e);
+      }
+    }
+    if (unknown.isPresent()) throw unknown.get();
+    return Optional.empty();
+  }
+
+  private Mount mounted(String path) throws IOException {
+    return find(path).orElseThrow(() -> notMounted(path));
+  }
+
+  private static UnusablePathException notMounted(String path) {
+    return new UnusablePathException("no file system is mounted at " + path);
+  }
+
+  /** Touches the disk only if the path contains a link. */
+  private Optional<Mount> find(String path) throws IOException {
+    if (hasStandIns && path.endsWith(STAND_IN) && Files.isDirectory(Path.of(path)))
+      return Optional.of(new Mount("stand-in " + path, path, "directory", "none"));
+    Optional<Mount> mount = at(path);
+    try {
+      return mount.isPresent() ? mount : at(Path.of(path).toRealPath().toString());
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Optional<Mount> at(String point) throws IOException {
+    return Mount.all().reversed().stream().filter(mount -> mount.point().equals(point)).findFirst();
+  }
+}

@@ -1,0 +1,113 @@
+package io.backstay.archive;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.Mounts;
+import io.backstay.seam.Time;
+import io.backstay.server.CatalogCopy;
+import io.backstay.server.ServerProcess;
+import io.backstay.wire.PoolFacts;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies an archive's recovery kit and its copy of the catalog to each disk of its pool, as plain
+ * files. The disks and the passphrase are then enough to restore the group on another machine (rule
+ * Q15).
+ */
+public final class KitsOnDisks {
+  private static final Logger LOG = LoggerFactory.getLogger(KitsOnDisks.class);
+  private static final Duration EVERY = Duration.ofSeconds(5);
+
+  private static final Set<PoolFacts.DiskState> IN_USE =
+      EnumSet.of(
+          PoolFacts.DiskState.HEALTHY, PoolFacts.DiskState.SUSPECT, PoolFacts.DiskState.REBUILDING);
+
+  /** The kit is not renewed when only the catalog changes, so it lacks the newest volumes. */
+  private static final List<String> FILES = List.of(ServerProcess.KIT_FILE, CatalogCopy.FILE);
+
+  private record Copy(String disk, String file) {}
+
+  private final Directory server;
+  private final Supplier<Optional<PoolFacts>> pool;
+  private final Mounts mounts;
+  private final Time time;
+
+  /** What each disk in use is known to have, so that idle disks are left alone. */
+  private final Map<Copy, byte[]> copied = new ConcurrentHashMap<>();
+
+  /** Each disk is written by a thread of its own, so one that hangs does not hold up the others. */
+  private final Set<String> busy = ConcurrentHashMap.newKeySet();
+
+  /**
+   * @param server the directory that receives the group's newest kit
+   */
+  public KitsOnDisks(
+      Directory server, Supplier<Optional<PoolFacts>> pool, Mounts mounts, Time time) {
+    this.server = server;
+    this.pool = pool;
+    this.mounts = mounts;
+    this.time = time;
+  }
+
+  /** Runs until the process ends. */
+  public void run() {
+    time.repeat(EVERY, () -> pool.get().ifPresent(this::update));
+  }
+
+  void update(PoolFacts facts) {
+    if (facts.state() == PoolFacts.State.UNAVAILABLE) return;
+    List<String> disks =
+        facts.disks().stream()
+            .filter(disk -> IN_USE.contains(disk.state()))
+            .map(PoolFacts.Disk::path)
+            .toList();
+    copied.keySet().removeIf(copy -> !disks.contains(copy.disk()));
+    Map<String, byte[]> files = new HashMap<>();
+    for (String file : FILES) {
+      try {
+        if (server.has(file)) files.put(file, server.read(file));
+      } catch (IOException e) {
+        LOG.debug("{} could not be read: {}", file, e.toString());
+      }
+    }
+    for (String disk : disks) {
+      Map<String, byte[]> changed = new HashMap<>(files);
+      changed
+          .keySet()
+          .removeIf(file -> Arrays.equals(files.get(file), copied.get(new Copy(disk, file))));
+      if (!changed.isEmpty() && busy.add(disk))
+        time.forkPlatform("kit to " + disk, () -> update(disk, changed));
+    }
+  }
+
+  private void update(String disk, Map<String, byte[]> files) {
+    try {
+      files.forEach((file, content) -> write(new Copy(disk, file), content));
+    } finally {
+      busy.remove(disk);
+    }
+  }
+
+  private void write(Copy copy, byte[] content) {
+    try {
+      mounts
+          .open(copy.disk())
+          .orElseThrow(() -> new IOException("the pool's directory is gone"))
+          .publish(copy.file(), content);
+      copied.put(copy, content);
+    } catch (IOException e) {
+      LOG.debug("{} was not copied to {}: {}", copy.file(), copy.disk(), e.toString());
+    }
+  }
+}

@@ -1,0 +1,420 @@
+package io.backstay.pool;
+
+import io.backstay.seam.Guard;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The directories and files of the pool, kept in the {@link NameStore}. Shard files are named by
+ * id, so a rename changes only that store.
+ *
+ * <pre>
+ *   "n" DIRECTORY-ID NAME  ->  1 byte: 1 for a directory, 0 for a file | 8 its id
+ *   "f" FILE-ID            ->  the {@link Inode}
+ * </pre>
+ *
+ * Ids are 16 hexadecimal digits, and are never used twice. The shards of a deleted file are removed
+ * only after its deletion is durable.
+ */
+final class FileTree {
+  private static final String INODES = "f";
+  static final long ROOT = 0;
+
+  /** The store is read in parts of this many entries, of up to 64 KiB each. */
+  private static final int SCAN_ENTRIES = 64;
+
+  private static final int GARBAGE_MAX = 1024;
+
+  /** What a name refers to. */
+  record Node(long id, boolean isDirectory) {
+    byte[] encode() {
+      return ByteBuffer.allocate(9).put((byte) (isDirectory ? 1 : 0)).putLong(id).array();
+    }
+
+    static Node decode(byte[] value) {
+      return new Node(ByteBuffer.wrap(value).getLong(1), value[0] == 1);
+    }
+  }
+
+  /** Receives the files of a walk. Returns false to end it. */
+  interface Visitor<E extends Exception> {
+    boolean visit(String path, long file) throws IOException, E;
+  }
+
+  private static final class Opened {
+    private final PoolFile file;
+    private final AtomicInteger users = new AtomicInteger();
+    private boolean deleted;
+
+    Opened(PoolFile file) {
+      this.file = file;
+    }
+  }
+
+  private final PoolParts parts;
+  private final NameStore names;
+  private final LongSupplier ids;
+  private final Census census = new Census();
+  private final Guard lock = new Guard();
+  private final Guard collecting = new Guard();
+  private final Map<Long, Opened> opened = new ConcurrentHashMap<>();
+  private final Map<List<String>, Long> directories = new HashMap<>();
+  private final Queue<Long> garbage = new LinkedBlockingQueue<>();
+
+  /** Reads every inode once, for the census. */
+  FileTree(PoolParts parts, LongSupplier ids) throws IOException {
+    this.parts = parts;
+    this.names = parts.names();
+    this.ids = ids;
+    names.forEach(
+        INODES, value -> census.replace(Optional.empty(), Optional.of(Inode.decode(value))));
+  }
+
+  Census census() {
+    return census;
+  }
+
+  private static String inodeKey(long file) {
+    return INODES + Shard.name(file);
+  }
+
+  private static String nameKey(long directory, String name) {
+    return "n" + Shard.name(directory) + name;
+  }
+
+  /** The next few inodes, from this id on. */
+  SortedMap<Long, Inode> inodesFrom(long file) throws IOException {
+    SortedMap<Long, Inode> found = new TreeMap<>();
+    for (Map.Entry<String, byte[]> entry : names.scan(INODES, inodeKey(file), SCAN_ENTRIES))
+      found.put(
+          HexFormat.fromHexDigitsToLong(entry.getKey().substring(1)),
+          Inode.decode(entry.getValue()));
+    return found;
+  }
+
+  Optional<Inode> inode(long file) throws IOException {
+    return names.get(inodeKey(file)).map(Inode::decode);
+  }
+
+  private long directory(List<String> path) throws IOException {
+    if (path.isEmpty()) return ROOT;
+    if (!directories.containsKey(path)) {
+      Node node = require(path.subList(0, path.size() - 1), path.getLast());
+      if (!node.isDirectory()) throw new NotDirectoryException(String.join("/", path));
+      directories.put(List.copyOf(path), node.id());
+    }
+    return directories.get(path);
+  }
+
+  Optional<Node> find(List<String> path, String name) throws IOException {
+    try (var _ = lock.hold()) {
+      return names.get(nameKey(directory(path), name)).map(Node::decode);
+    } catch (NoSuchFileException directoryIsGone) {
+      return Optional.empty();
+    }
+  }
+
+  private Node require(List<String> path, String name) throws IOException {
+    return find(path, name).orElseThrow(() -> new NoSuchFileException(describe(path, name)));
+  }
+
+  static String describe(List<String> path, String name) {
+    return Stream.concat(path.stream(), Stream.of(name)).collect(Collectors.joining("/"));
+  }
+
+  /** The next few names in a directory, in order, after the given one; "" for the first. */
+  SortedMap<String, Node> namesAfter(List<String> path, String after) throws IOException {
+    try (var _ = lock.hold()) {
+      return namesAfter(directory(path), after);
+    }
+  }
+
+  private SortedMap<String, Node> namesAfter(long directory, String after) throws IOException {
+    String prefix = nameKey(directory, "");
+    SortedMap<String, Node> found = new TreeMap<>();
+    for (Map.Entry<String, byte[]> entry : names.scan(prefix, prefix + after + '\0', SCAN_ENTRIES))
+      found.put(entry.getKey().substring(prefix.length()), Node.decode(entry.getValue()));
+    return found;
+  }
+
+  /**
+   * Visits the files below a directory in the order of their names. A file that is renamed
+   * meanwhile may be missed.
+   *
+   * @param after the walk begins after this path, which is relative to the directory
+   * @return false if the visitor has ended the walk
+   */
+  <E extends Exception> boolean walk(
+      long directory, String prefix, List<String> after, Visitor<E> visitor) throws IOException, E {
+    String name = after.isEmpty() ? "" : after.getFirst();
+    if (after.size() > 1) {
+      Optional<Node> begun = names.get(nameKey(directory, name)).map(Node::decode);
+      List<String> rest = after.subList(1, after.size());
+      if (begun.isPresent() && !walk(begun.get().id(), prefix + name + "/", rest, visitor))
+        return false;
+    }
+    for (var part = namesAfter(directory, name);
+        !part.isEmpty();
+        part = namesAfter(directory, part.lastKey()))
+      for (Map.Entry<String, Node> entry : part.entrySet()) {
+        Node node = entry.getValue();
+        String path = prefix + entry.getKey();
+        if (!(node.isDirectory()
+            ? walk(node.id(), path + "/", List.of(), visitor)
+            : visitor.visit(path, node.id()))) return false;
+      }
+    return true;
+  }
+
+  <E extends Exception> void walkAll(Visitor<E> visitor) throws IOException, E {
+    walk(ROOT, "", List.of(), visitor);
+  }
+
+  void makeDirectory(List<String> path, String name) throws IOException {
+    try (var _ = lock.hold()) {
+      Optional<Node> node = find(path, name);
+      if (node.isEmpty())
+        names.apply(
+            Map.of(nameKey(directory(path), name), new Node(ids.getAsLong(), true).encode()));
+      else if (!node.get().isDirectory()) throw new NotDirectoryException(describe(path, name));
+    }
+  }
+
+  /** Opens a file; the caller must {@link #release} it. Empty if the file has been deleted. */
+  private Optional<PoolFile> open(long file) throws IOException {
+    try (var _ = lock.hold()) {
+      if (!opened.containsKey(file)) {
+        Optional<Inode> inode = inode(file);
+        if (inode.isEmpty()) return Optional.empty();
+        opened.put(file, new Opened(new PoolFile(file, inode.get(), this, parts)));
+      }
+      opened.get(file).users.incrementAndGet();
+      return Optional.of(opened.get(file).file);
+    }
+  }
+
+  PoolFile open(List<String> path, String name) throws IOException {
+    try (var _ = lock.hold()) {
+      Node node = require(path, name);
+      if (node.isDirectory()) throw new IOException(describe(path, name) + " is a directory");
+      return open(node.id()).orElseThrow();
+    }
+  }
+
+  PoolFile openOrCreate(List<String> path, String name) throws IOException {
+    try (var _ = lock.hold()) {
+      return find(path, name).isPresent() ? open(path, name) : create(path, name, 0);
+    }
+  }
+
+  /** Creates and opens a file of zeroes, replacing any file with that name. */
+  PoolFile create(List<String> path, String name, long sizeBytes) throws IOException {
+    try (var _ = lock.hold()) {
+      long file = ids.getAsLong();
+      Inode inode = sizeBytes == 0 ? Inode.small(new byte[0]) : place(file, sizeBytes);
+      bind(path, name, new Node(file, false), Map.of(inodeKey(file), inode.encode()));
+      census.replace(Optional.empty(), Optional.of(inode));
+      return open(file).orElseThrow();
+    }
+  }
+
+  /** Chooses the disks for a new file: those with the most room, and missing ones only in need. */
+  Inode place(long file, long sizeBytes) {
+    List<Integer> chosen =
+        parts.disks().all().stream()
+            .filter(disk -> disk.status != Label.Status.FAILED)
+            .map(Candidate::of)
+            .sorted()
+            .map(Candidate::id)
+            .limit(parts.disks().scheme().shards())
+            .collect(Collectors.toCollection(ArrayList::new));
+    while (chosen.size() < parts.disks().scheme().shards()) chosen.add(Disk.NONE);
+    // Reads use only data shards, so these must not always be on the same disks.
+    Collections.sort(chosen);
+    Collections.rotate(chosen, (int) (file % chosen.size()));
+    return Inode.striped(sizeBytes, 0, chosen, 0, Inode.Health.FINE);
+  }
+
+  /** A disk's merits at one moment, so that they do not change while disks are sorted. */
+  private record Candidate(int id, int rank, long usableBytes) implements Comparable<Candidate> {
+    static Candidate of(Disk disk) {
+      int rank = disk.isWritable() ? 0 : disk.isPresent() ? 1 : 2;
+      return new Candidate(disk.id, rank, disk.space.usableBytes());
+    }
+
+    @Override
+    public int compareTo(Candidate other) {
+      return rank != other.rank()
+          ? rank - other.rank()
+          : Long.compare(other.usableBytes(), usableBytes);
+    }
+  }
+
+  void rename(List<String> path, String from, String to) throws IOException {
+    try (var _ = lock.hold()) {
+      Node node = require(path, from);
+      if (from.equals(to)) return;
+      bind(path, to, node, Map.of(nameKey(directory(path), from), NameStore.DELETED));
+      if (node.isDirectory()) directories.clear();
+    }
+  }
+
+  /** Gives a name to a node, deletes the file that had it, and makes other changes, atomically. */
+  private void bind(List<String> path, String name, Node node, Map<String, byte[]> others)
+      throws IOException {
+    Optional<Node> former = find(path, name);
+    if (former.filter(Node::isDirectory).isPresent())
+      throw new FileAlreadyExistsException(describe(path, name), null, "it is a directory");
+    Map<String, byte[]> changes = new TreeMap<>(others);
+    changes.put(nameKey(directory(path), name), node.encode());
+    if (former.isPresent()) deleteFile(former.get().id(), changes);
+    else names.apply(changes);
+  }
+
+  private void deleteFile(long file, Map<String, byte[]> others) throws IOException {
+    Optional<Inode> inode = inode(file);
+    Map<String, byte[]> changes = new TreeMap<>(others);
+    changes.put(inodeKey(file), NameStore.DELETED);
+    names.apply(changes);
+    census.replace(inode, Optional.empty());
+    if (opened.containsKey(file)) opened.get(file).deleted = true;
+    else if (!inode.orElseThrow().isSmall()) garbage.add(file);
+  }
+
+  /** Deletes a file, or a directory with its content. */
+  void delete(List<String> path, String name) throws IOException {
+    List<String> inner = Stream.concat(path.stream(), Stream.of(name)).toList();
+    while (!deleteIfEmpty(path, name))
+      for (var part = namesAfter(inner, "");
+          !part.isEmpty();
+          part = namesAfter(inner, part.lastKey()))
+        for (String child : part.keySet()) delete(inner, child);
+    if (garbage.size() >= GARBAGE_MAX) collect();
+  }
+
+  /** Returns false, and deletes nothing, for a directory that has content. */
+  private boolean deleteIfEmpty(List<String> path, String name) throws IOException {
+    try (var _ = lock.hold()) {
+      Optional<Node> node = find(path, name);
+      if (node.isEmpty()) return true;
+      Map<String, byte[]> change = Map.of(nameKey(directory(path), name), NameStore.DELETED);
+      if (!node.get().isDirectory()) {
+        deleteFile(node.get().id(), change);
+        return true;
+      }
+      if (!namesAfter(node.get().id(), "").isEmpty()) return false;
+      names.apply(change);
+      directories.clear();
+      return true;
+    }
+  }
+
+  /** Records an open file's new inode, unless the file has been deleted. */
+  void save(long file, Inode inode) throws IOException {
+    try (var _ = lock.hold()) {
+      if (opened.get(file).deleted) return;
+      Optional<Inode> before = inode(file);
+      names.apply(Map.of(inodeKey(file), inode.encode()));
+      census.replace(before, Optional.of(inode));
+    }
+  }
+
+  /** Work on an open file. */
+  interface Use<T, E extends Exception> {
+    T with(PoolFile file) throws IOException, E;
+  }
+
+  /** Opens a file for the duration of some work. Empty if the file has been deleted. */
+  <T, E extends Exception> Optional<T> with(long id, Use<T, E> use) throws IOException, E {
+    Optional<PoolFile> file = open(id);
+    if (file.isEmpty()) return Optional.empty();
+    try {
+      return Optional.of(use.with(file.get()));
+    } finally {
+      release(file.get());
+    }
+  }
+
+  /** Keeps a file open during a call, even if its handle is closed. False if it is too late. */
+  boolean retain(PoolFile file) {
+    Opened entry = opened.get(file.id);
+    return entry != null
+        && entry.file.equals(file)
+        && entry.users.getAndUpdate(users -> users > 0 ? users + 1 : 0) > 0;
+  }
+
+  void release(PoolFile file) {
+    Opened entry = opened.get(file.id);
+    if (entry.users.getAndUpdate(users -> Math.max(1, users - 1)) > 1) return;
+    try (var _ = lock.hold()) {
+      if (entry.users.decrementAndGet() > 0) return;
+      opened.remove(file.id);
+      file.close();
+      if (entry.deleted && file.shards().isPresent()) garbage.add(file.id);
+    }
+  }
+
+  boolean isDeleted(PoolFile file) {
+    try (var _ = lock.hold()) {
+      return opened.get(file.id).deleted;
+    }
+  }
+
+  /** The striped files that are open. */
+  List<ShardSet> openShards() {
+    return opened.values().stream().flatMap(entry -> entry.file.shards().stream()).toList();
+  }
+
+  /**
+   * Commits, and then removes the shards of deleted files. Returns whether anything had changed.
+   */
+  boolean collect() throws IOException {
+    try (var _ = collecting.hold()) {
+      List<Long> files = List.copyOf(garbage);
+      boolean changed = names.commit();
+      // One file at a time, because a large file takes long to delete.
+      for (long file : files) {
+        parts.disks().writeAll((link, scratch) -> Shard.delete(link, file));
+        garbage.remove();
+      }
+      return changed || !files.isEmpty();
+    }
+  }
+
+  /** Whether no file has, or will ever have, a shard in the folder of this id. */
+  boolean isFolderUnused(long first) throws IOException {
+    try (var _ = lock.hold()) {
+      return Stream.of(List.of(ids.getAsLong()), opened.keySet(), inodesFrom(first).keySet())
+          .flatMap(Collection::stream)
+          .noneMatch(file -> Shard.folderName(file).equals(Shard.name(first)));
+    }
+  }
+
+  /** Whether a shard file on this disk belongs to no file. Holds only after a commit. */
+  boolean isOrphan(long file, Disk disk) throws IOException {
+    try (var _ = lock.hold()) {
+      return !opened.containsKey(file)
+          && inode(file).filter(inode -> inode.disks().contains(disk.id)).isEmpty();
+    }
+  }
+}

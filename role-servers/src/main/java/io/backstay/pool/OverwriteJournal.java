@@ -1,0 +1,299 @@
+package io.backstay.pool;
+
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Guard;
+import io.backstay.seam.NoSpaceException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
+
+/**
+ * Closes the write hole: a stripe that a crash must not destroy is changed in place only after its
+ * new units are durable here. Each disk has a file {@code overwrites} of fixed size, with its own
+ * units of the newest batch.
+ *
+ * <ol>
+ *   <li>The batch is written to the journal and flushed.
+ *   <li>It is written to the shards and flushed. Shards that missed it are durably marked stale.
+ *   <li>The journal is cleared. If a crash undoes that, replaying the batch is harmless.
+ * </ol>
+ *
+ * <pre>
+ *   4 KiB header:  4 CRC32C of the rest of it | 8 number of the write | 8 file | 4 position, or -1
+ *                  4 count | 8 from | 8 to | for each unit: 8 stripe, 4 CRC32C
+ *   then the units. With a count of 0, the stripes from..to become holes.
+ * </pre>
+ */
+final class OverwriteJournal {
+  private static final String FILE = "overwrites";
+  private static final int HEADER_BYTES = BufferPool.ALIGNMENT_BYTES;
+  private static final int NO_POSITION = -1;
+
+  /** Each batch costs two flushes, so it is larger than the batches of other writes. */
+  private static final int BATCHES = 4;
+
+  /** Makes the marks of stale shards durable. */
+  interface Marks {
+    void commit() throws IOException;
+  }
+
+  /** What one disk's journal holds. */
+  record Header(
+      long number,
+      long file,
+      int position,
+      long from,
+      long to,
+      List<Long> stripes,
+      List<Integer> checksums) {
+    ByteBuffer encode(ByteBuffer scratch) {
+      ByteBuffer page = scratch.slice(0, HEADER_BYTES).putInt(0).putLong(number).putLong(file);
+      page.putInt(position).putInt(stripes.size()).putLong(from).putLong(to);
+      for (int i = 0; i < stripes.size(); i++)
+        page.putLong(stripes.get(i)).putInt(checksums.get(i));
+      Units.zero(page);
+      return page.putInt(0, checksum(page)).clear();
+    }
+
+    static Optional<Header> decode(ByteBuffer page) {
+      if (page.getInt(0) != checksum(page)) return Optional.empty();
+      List<Long> stripes = new ArrayList<>();
+      List<Integer> checksums = new ArrayList<>();
+      for (page.position(44); stripes.size() < page.getInt(24); checksums.add(page.getInt()))
+        stripes.add(page.getLong());
+      return Optional.of(
+          new Header(
+              page.getLong(4),
+              page.getLong(12),
+              page.getInt(20),
+              page.getLong(28),
+              page.getLong(36),
+              stripes,
+              checksums));
+    }
+
+    private static int checksum(ByteBuffer page) {
+      CRC32C crc = new CRC32C();
+      crc.update(page.slice(Integer.BYTES, HEADER_BYTES - Integer.BYTES));
+      return (int) crc.getValue();
+    }
+  }
+
+  private final Disks disks;
+  private final LongSupplier numbers;
+  private final Batch batch;
+  private final Guard lock = new Guard();
+
+  /**
+   * @param numbers gives each write a higher number than all before it
+   */
+  OverwriteJournal(Disks disks, Batches batches, LongSupplier numbers) {
+    this.disks = disks;
+    this.numbers = numbers;
+    this.batch = batches.create(BATCHES * batches.slots());
+  }
+
+  /** The largest number of stripes in one {@link #overwrite}. */
+  int slots() {
+    return batch.stripes.length;
+  }
+
+  /** Gives a disk an empty journal, whose space is allocated. Call this in the disk's lane. */
+  void prepare(Link link, ByteBuffer scratch) throws IOException {
+    try (AppendFile file = link.directory().append(FILE)) {
+      long lacking = HEADER_BYTES + (long) slots() * Units.BYTES - file.sizeBytes();
+      if (lacking > 0) file.allocate(lacking);
+    }
+    try (BlockDevice file = link.directory().openDevice(FILE)) {
+      clear(file, scratch);
+      file.flush();
+    }
+    link.directory().sync();
+  }
+
+  private static void clear(BlockDevice file, ByteBuffer scratch) throws IOException {
+    Units.zero(scratch.slice(0, HEADER_BYTES));
+    file.write(0, scratch.slice(0, HEADER_BYTES));
+  }
+
+  /** Replaces whole stripes, durably. After a crash, each of them is entirely old or new. */
+  void overwrite(ShardSet shards, List<Map.Entry<Long, byte[]>> stripes, Marks marks)
+      throws IOException {
+    try (var _ = lock.hold()) {
+      int count = stripes.size();
+      batch.fill(stripes);
+      long number = numbers.getAsLong();
+      batch.encode(count, shards.file, number);
+      List<Long> at = stripes.stream().map(Map.Entry::getKey).toList();
+      append(
+          shards,
+          position -> {
+            if (position == NO_POSITION)
+              return new Header(number, shards.file, position, 0, 0, List.of(), List.of());
+            int[] checksums = Arrays.copyOf(batch.units(position).checksums, count);
+            return new Header(
+                number, shards.file, position, 0, 0, at, IntStream.of(checksums).boxed().toList());
+          });
+      finish(shards, () -> shards.write(batch, count), marks);
+    }
+  }
+
+  /** Turns stripes into holes, durably. */
+  void zero(ShardSet shards, long from, long to, Marks marks) throws IOException {
+    try (var _ = lock.hold()) {
+      long number = numbers.getAsLong();
+      append(
+          shards,
+          position -> new Header(number, shards.file, position, from, to, List.of(), List.of()));
+      finish(shards, () -> shards.clear(from, to), marks);
+    }
+  }
+
+  /** Every present disk gets a header, so that none keeps an older batch. */
+  private void append(ShardSet shards, IntFunction<Header> headers) throws IOException {
+    shards.requireEnough(shards.present());
+    List<Integer> placement = shards.diskIds();
+    Disks.Io io = disks.io();
+    Map<Integer, Disks.Call> calls = new HashMap<>();
+    for (Disk disk : disks.present()) {
+      Header header = headers.apply(placement.indexOf(disk.id));
+      ByteBuffer units =
+          batch.units(Math.max(0, header.position())).slice(0, header.stripes().size());
+      Disks.Call call = io.write(disk, (link, scratch) -> write(link, scratch, header, units));
+      if (header.position() != NO_POSITION) calls.put(header.position(), call);
+    }
+    int journaled = 0;
+    try {
+      io.await();
+    } finally {
+      for (Map.Entry<Integer, Disks.Call> call : calls.entrySet()) {
+        if (call.getValue().isAbandoned()) batch.abandon(call.getKey());
+        if (call.getValue().succeeded()) journaled |= 1 << call.getKey();
+      }
+    }
+    shards.requireEnough(journaled);
+  }
+
+  private static void write(Link link, ByteBuffer scratch, Header header, ByteBuffer units)
+      throws IOException {
+    // Once a stripe is half overwritten, there is no way back. So a full disk must refuse now.
+    // The stripes may be holes, and each may need a new page of tags.
+    long needed = header.stripes().size() * (long) (Units.BYTES + HEADER_BYTES);
+    Directory directory = link.directory();
+    long usable = directory.usableBytes();
+    if (usable < needed && usable + (directory.metadataBytes() - usable) / 4 < needed)
+      throw new NoSpaceException("the disk %s is full".formatted(link.lane().path()));
+    try (BlockDevice file = directory.openDevice(FILE)) {
+      file.write(0, header.encode(scratch));
+      if (units.hasRemaining()) file.write(HEADER_BYTES, units);
+      file.flush();
+    }
+  }
+
+  private interface InPlace {
+    ShardSet.Outcome run() throws IOException;
+  }
+
+  /** If this fails, only the journal has the stripes. So the pool halts, and replays them later. */
+  private void finish(ShardSet shards, InPlace change, Marks marks) throws IOException {
+    try {
+      ShardSet.Outcome outcome = change.run();
+      shards.markStale(outcome.full());
+      shards.requireEnough(outcome.done());
+      shards.flush();
+      marks.commit();
+    } catch (IOException | RuntimeException e) {
+      disks.halt("an overwrite could not be completed: " + e.getMessage());
+      throw e;
+    }
+    disks.writeAll((link, scratch) -> {
+      try (BlockDevice file = link.directory().openDevice(FILE)) {
+        clear(file, scratch);
+      }
+    });
+  }
+
+  /** The newest batch in the journals, with each disk's header. Earlier ones were completed. */
+  Map<Disk, Header> unfinished() throws IOException {
+    Map<Disk, Header> found = new ConcurrentSkipListMap<>(Comparator.comparing(disk -> disk.id));
+    Disks.Io io = disks.io();
+    for (Disk disk : disks.present())
+      io.read(
+          disk,
+          (link, scratch) -> {
+            if (!link.directory().has(FILE)) return;
+            try (BlockDevice file = link.directory().openDevice(FILE)) {
+              if (file.sizeBytes() < HEADER_BYTES) return;
+              file.read(0, scratch.slice(0, HEADER_BYTES));
+            }
+            Header.decode(scratch.slice(0, HEADER_BYTES)).ifPresent(one -> found.put(disk, one));
+          });
+    io.await();
+    long newest = found.values().stream().mapToLong(Header::number).max().orElse(0);
+    found.values().removeIf(header -> header.number() != newest);
+    return new LinkedHashMap<>(found);
+  }
+
+  /**
+   * Completes the {@link #unfinished} batch. If too few disks have one of its stripes, the crash
+   * came before anything was changed in place, and that stripe stays as it was.
+   */
+  void replay(Map<Disk, Header> headers, ShardSet shards, Marks marks) throws IOException {
+    Header any =
+        Collections.max(headers.values(), Comparator.comparing(one -> one.stripes().size()));
+    int count = any.stripes().size();
+    if (any.from() < any.to()) finish(shards, () -> shards.clear(any.from(), any.to()), marks);
+    if (count == 0) return;
+    batch.begin(0);
+    for (int slot = 0; slot < count; slot++) batch.stripes[slot] = any.stripes().get(slot);
+    for (Map.Entry<Disk, Header> one : headers.entrySet()) load(one.getKey(), one.getValue());
+    int[] chosen = new int[count];
+    Arrays.setAll(chosen, slot -> batch.choose(slot, 0));
+    if (IntStream.of(chosen).allMatch(units -> units == 0)) return;
+    batch.decode(chosen, Batch.maskOfFirst(disks.scheme().data()));
+    batch.encode(count, shards.file, any.number());
+    IntPredicate complete = slot -> slot < count && chosen[slot] != 0;
+    finish(shards, () -> shards.write(batch, shards.shards(), shard -> complete), marks);
+  }
+
+  private void load(Disk disk, Header header) throws IOException {
+    if (header.position() == NO_POSITION) return;
+    Units units = batch.units(header.position());
+    int count = header.stripes().size();
+    Disks.Io io = disks.io();
+    Disks.Call call =
+        io.read(
+            disk,
+            (link, scratch) -> {
+              try (BlockDevice file = link.directory().openDevice(FILE)) {
+                file.read(HEADER_BYTES, units.slice(0, count));
+              }
+            });
+    io.await();
+    if (call.isAbandoned()) batch.abandon(header.position());
+    if (!call.succeeded()) return;
+    batch.loaded |= 1 << header.position();
+    for (int slot = 0; slot < count; slot++) {
+      units.numbers[slot] = header.number();
+      units.checksums[slot] = header.checksums().get(slot);
+      units.verify(slot, header.file(), header.position(), batch.stripes[slot]);
+    }
+  }
+}

@@ -1,0 +1,356 @@
+package io.backstay.pool;
+
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.NoSpaceException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.IntConsumer;
+import java.util.function.IntPredicate;
+import java.util.stream.Stream;
+
+/**
+ * The shards of one open file. A position becomes <em>stale</em> when it misses a write; it still
+ * receives later writes, and a {@link FileCheck} makes it current again. Sets of positions are bit
+ * masks. The file's lock orders the calls: reads and writes of different stripes may overlap.
+ */
+final class ShardSet {
+  /** Work on a prepared shard, in its disk's lane. */
+  interface Change {
+    void run(BlockDevice open, ByteBuffer scratch) throws IOException;
+  }
+
+  /** Where a change was made, and where it met a full disk. */
+  record Outcome(int done, int full, Optional<NoSpaceException> noSpace) {}
+
+  private record Called(Shard shard, Disks.Call call) {}
+
+  final long file;
+
+  private final Disks disks;
+  private final List<Shard> shards = new CopyOnWriteArrayList<>();
+
+  /** Shards that are being filled on another disk. They receive all writes, but are never read. */
+  private final List<Shard> copies = new CopyOnWriteArrayList<>();
+
+  private final AtomicLong stripes;
+  private final AtomicInteger stale;
+  private final AtomicInteger missed = new AtomicInteger();
+
+  ShardSet(long file, Inode inode, Disks disks) {
+    this.file = file;
+    this.disks = disks;
+    this.stripes = new AtomicLong(inode.stripes());
+    this.stale = new AtomicInteger(inode.stale());
+    for (int disk : inode.disks()) shards.add(shard(shards.size(), disks.get(disk)));
+  }
+
+  private Shard shard(int position, Disk disk) {
+    return new Shard(disks.label(), file, position, disk);
+  }
+
+  /** By position. */
+  List<Shard> shards() {
+    return List.copyOf(shards);
+  }
+
+  List<Shard> copies() {
+    return List.copyOf(copies);
+  }
+
+  List<Integer> diskIds() {
+    return shards.stream().map(shard -> shard.disk.id).toList();
+  }
+
+  /** The stripes from this one on have never been written. */
+  long stripes() {
+    return stripes.get();
+  }
+
+  int all() {
+    return Batch.maskOfFirst(shards.size());
+  }
+
+  int present() {
+    int mask = 0;
+    for (Shard shard : shards) if (shard.disk.isPresent()) mask |= 1 << shard.position;
+    return mask;
+  }
+
+  int stale() {
+    return stale.get();
+  }
+
+  void markStale(int positions) {
+    stale.updateAndGet(before -> before | positions);
+    missed.updateAndGet(before -> before | positions);
+  }
+
+  /** Begins a pass that makes every unit current. */
+  void beginRebuild() {
+    missed.set(0);
+  }
+
+  /** Ends that pass. Positions that missed a write meanwhile stay stale. */
+  void endRebuild(int rebuilt) {
+    stale.updateAndGet(before -> before & ~(rebuilt & ~missed.get()));
+  }
+
+  void requireEnough(int positions) throws IOException {
+    if (Integer.bitCount(positions) < disks.scheme().data())
+      throw new IOException(
+          "only %d of the file's %d shards are available, but %d are needed; see: backstay disk status"
+              .formatted(Integer.bitCount(positions), shards.size(), disks.scheme().data()));
+  }
+
+  /**
+   * Reads and decodes the data of the batch's first stripes. Reads only as many shards as prove the
+   * result: k, and more than could have missed a write.
+   *
+   * @return by slot, see {@link Batch#choose}
+   */
+  int[] read(Batch batch, int count) throws IOException {
+    int needed = Math.max(disks.scheme().data(), disks.scheme().parity() + 1);
+    int wanted = Batch.first(present() & ~stale(), needed);
+    load(batch, count, wanted);
+    int[] chosen = choose(batch, count);
+    boolean complete = batch.loaded == wanted && (wanted & stale()) == 0;
+    if (!complete || Arrays.stream(chosen).anyMatch(units -> units == 0 || units != wanted)) {
+      load(batch, count, present() & ~wanted);
+      chosen = choose(batch, count);
+    }
+    batch.decode(chosen, Batch.maskOfFirst(disks.scheme().data()));
+    return chosen;
+  }
+
+  int[] choose(Batch batch, int count) {
+    int[] chosen = new int[count];
+    Arrays.setAll(chosen, slot -> batch.choose(slot, stale()));
+    return chosen;
+  }
+
+  private void load(Batch batch, int count, int positions) throws IOException {
+    load(batch, count, at(positions), shard -> {});
+  }
+
+  /** Reads shards or copies from the disks themselves, without relying on remembered tags. */
+  void loadAfresh(Batch batch, int count, List<Shard> from) throws IOException {
+    load(batch, count, from, Shard::forgetTags);
+  }
+
+  private void load(Batch batch, int count, List<Shard> from, Consumer<Shard> before)
+      throws IOException {
+    long stripe = batch.stripes[0];
+    Disks.Io io = disks.io();
+    List<Called> calls = new ArrayList<>();
+    for (Shard shard : from) {
+      Units units = batch.units(shard.position);
+      Disks.Work work =
+          (link, scratch) -> {
+            before.accept(shard);
+            shard.read(link, scratch, stripe, count, units);
+          };
+      calls.add(new Called(shard, io.read(shard.disk, work)));
+    }
+    try {
+      io.await();
+    } finally {
+      for (Called one : calls) {
+        int bit = 1 << one.shard().position;
+        batch.tried |= bit;
+        batch.loaded = one.call().succeeded() ? batch.loaded | bit : batch.loaded & ~bit;
+        if (one.call().isAbandoned()) batch.abandon(one.shard().position);
+        noteIncomplete(one.shard());
+      }
+    }
+  }
+
+  /** The shards at these positions. */
+  List<Shard> at(int positions) {
+    return shards.stream().filter(shard -> (positions >> shard.position & 1) != 0).toList();
+  }
+
+  private void noteIncomplete(Shard shard) {
+    if (!shard.wasIncomplete()) return;
+    if (shards.contains(shard) && (stale() >> shard.position & 1) == 0)
+      shard.disk.countError("shard %s is missing or incomplete".formatted(Shard.name(file)));
+    lose(shard);
+  }
+
+  /** A shard becomes stale; a copy is dropped. */
+  void lose(Shard shard) {
+    if (shards.contains(shard)) markStale(1 << shard.position);
+    else dropCopy(shard);
+  }
+
+  /** Every shard and every copy. */
+  List<Shard> withCopies() {
+    return Stream.concat(shards.stream(), copies.stream()).toList();
+  }
+
+  /** Writes the first slots of an encoded batch. */
+  Outcome write(Batch batch, int count) throws IOException {
+    Outcome outcome = write(batch, withCopies(), shard -> slot -> slot < count);
+    if (outcome.full() == 0) stripes.accumulateAndGet(batch.stripes[count - 1] + 1, Math::max);
+    return outcome;
+  }
+
+  /** Writes, to each of these shards, the slots that are selected for it. */
+  Outcome write(Batch batch, List<Shard> targets, Function<Shard, IntPredicate> selection)
+      throws IOException {
+    long[] at = batch.stripes.clone();
+    return change(
+        targets,
+        batch::abandon,
+        shard -> {
+          Units units = batch.units(shard.position);
+          IntPredicate selected = selection.apply(shard);
+          return (open, scratch) -> {
+            for (int slot = 0, end; slot < at.length; slot = end) {
+              end = slot + 1;
+              if (!selected.test(slot)) continue;
+              while (end < at.length && selected.test(end) && continues(at[end - 1], at[end]))
+                end++;
+              shard.write(open, scratch, at[slot], units, slot, end - slot);
+            }
+          };
+        });
+  }
+
+  private static boolean continues(long stripe, long next) {
+    return next == stripe + 1 && next % Shard.GROUP_UNITS != 0;
+  }
+
+  /** Turns stripes into holes. */
+  Outcome clear(long from, long to) throws IOException {
+    return change(
+        withCopies(),
+        position -> {},
+        shard -> (open, scratch) -> shard.clear(open, scratch, from, to));
+  }
+
+  /** Creates the files of these shards if they are missing. */
+  Outcome prepare(List<Shard> targets) throws IOException {
+    return change(targets, position -> {}, shard -> (open, scratch) -> {});
+  }
+
+  private Outcome change(List<Shard> targets, IntConsumer abandon, Function<Shard, Change> changes)
+      throws IOException {
+    long end = stripes();
+    return run(
+        targets,
+        abandon,
+        shard -> {
+          Change change = changes.apply(shard);
+          return (link, scratch) -> change.run(shard.prepare(link, scratch, end), scratch);
+        });
+  }
+
+  /** Makes all writes durable. A shard on which that fails becomes stale. */
+  void flush() throws IOException {
+    List<Shard> written = withCopies().stream().filter(Shard::isUnflushed).toList();
+    if (written.isEmpty()) return;
+    markStale(run(written, position -> {}, shard -> (link, scratch) -> shard.flush(link)).full());
+    requireEnough(present());
+  }
+
+  /** A shard that fails becomes stale, unless its disk is merely full. A copy is dropped. */
+  private Outcome run(List<Shard> targets, IntConsumer abandon, Function<Shard, Disks.Work> work)
+      throws IOException {
+    Disks.Io io = disks.io();
+    List<Called> calls = new ArrayList<>();
+    for (Shard shard : targets)
+      calls.add(
+          new Called(
+              shard,
+              shard.disk.isPresent()
+                  ? io.write(shard.disk, work.apply(shard))
+                  : Disks.Call.SKIPPED));
+    Optional<NoSpaceException> noSpace = Optional.empty();
+    try {
+      io.await();
+    } catch (NoSpaceException e) {
+      noSpace = Optional.of(e);
+    }
+    int done = 0;
+    int full = 0;
+    for (Called one : calls) {
+      int bit = shards.contains(one.shard()) ? 1 << one.shard().position : 0;
+      if (one.call().isAbandoned()) abandon.accept(one.shard().position);
+      if (one.call().succeeded()) done |= bit;
+      else if (one.call().metFullDisk() && bit != 0) full |= bit;
+      else lose(one.shard());
+      noteIncomplete(one.shard());
+    }
+    return new Outcome(done, full, noSpace);
+  }
+
+  /**
+   * The first stripe from this one on that may not be a hole; {@link #stripes} if there is none.
+   */
+  long nextStripe(long stripe) throws IOException {
+    if (stripe >= stripes()) return stripes();
+    AtomicLong next = new AtomicLong(stripes());
+    Disks.Io io = disks.io();
+    List<Disks.Call> calls = new ArrayList<>();
+    for (Shard shard : at(present()))
+      calls.add(
+          io.read(
+              shard.disk,
+              (link, scratch) -> next.accumulateAndGet(shard.nextUnit(link, stripe), Math::min)));
+    io.await();
+    boolean known = (present() & ~stale()) != 0 && calls.stream().allMatch(Disks.Call::succeeded);
+    return known ? next.get() : stripe;
+  }
+
+  /** Gives a position whose disk is gone for good a new, empty shard. */
+  void reassign(int position, Disk disk) {
+    shards.set(position, shard(position, disk)).closeLater();
+    markStale(1 << position);
+  }
+
+  /** Starts a copy of a position on another disk. It begins empty. */
+  void beginCopy(int position, Disk disk) throws IOException {
+    Shard copy = shard(position, disk);
+    copies.add(copy);
+    run(List.of(copy), ignored -> {}, shard -> (link, scratch) -> copy.prepare(link, scratch, 0));
+  }
+
+  /** Puts a complete, durable copy in the place of its shard, and returns that. */
+  Shard adopt(Shard copy) {
+    Shard former = shards.set(copy.position, copy);
+    copies.remove(copy);
+    stale.updateAndGet(before -> before & ~(1 << copy.position));
+    former.closeLater();
+    return former;
+  }
+
+  void dropCopy(Shard copy) {
+    copies.remove(copy);
+    copy.closeLater();
+  }
+
+  /** Closes the shards on disks that are no longer used, so that they can be unmounted. */
+  void closeAbsent() {
+    for (Shard shard : withCopies()) if (!shard.disk.isPresent()) shard.closeLater();
+  }
+
+  /** Closes the shards, and waits, so that the next read sees whether they still exist. */
+  void reopen() throws IOException {
+    Disks.Io io = disks.io();
+    for (Shard shard : at(present())) io.read(shard.disk, (link, scratch) -> shard.close());
+    io.await();
+  }
+
+  void close() {
+    withCopies().forEach(Shard::closeLater);
+  }
+}

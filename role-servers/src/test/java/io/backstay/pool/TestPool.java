@@ -1,0 +1,222 @@
+package io.backstay.pool;
+
+import io.backstay.model.PoolScheme;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Gate;
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import io.backstay.twin.JavaErasureCode;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.MemoryMounts;
+import io.backstay.twin.MortalTime;
+import io.backstay.twin.OtherGate;
+import io.backstay.twin.ProcessDiedError;
+import io.backstay.wire.PoolFacts;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * A pool on disks in memory, named /d0, /d1 and so on. Its background work runs 50 times faster.
+ */
+public final class TestPool implements AutoCloseable {
+  static final int MIB = 1 << 20;
+
+  private static final int HASTE = 50;
+
+  public final MemoryMounts mounts = new MemoryMounts();
+  final AtomicInteger halts = new AtomicInteger();
+  public final Pool.Settings settings;
+
+  MemoryDisk own = new MemoryDisk();
+  Pool pool;
+  public Directory root;
+
+  /** Whether a hanging disk is given up after a tenth of the usual time. */
+  volatile boolean impatient;
+
+  private MortalTime time;
+
+  TestPool(String scheme, int disks) {
+    List<String> paths = IntStream.range(0, disks).mapToObj(i -> "/d" + i).toList();
+    // A small disk has a small reserve, which takes little memory.
+    for (String path : paths) mounts.mount(path).capacity(256 * MIB);
+    this.settings = new Pool.Settings("group/a0", PoolScheme.parse(scheme), paths);
+  }
+
+  public static TestPool opened(String scheme, int disks) {
+    TestPool pool = new TestPool(scheme, disks);
+    try {
+      Pool.create(pool.settings, pool.mounts, Time.system());
+      return pool.open();
+    } catch (IOException | RefusedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Opens the pool on copies of some of its disks, as on another machine. */
+  public TestPool openedOn(Map<String, MemoryDisk> copies) throws IOException {
+    TestPool other = new TestPool(settings.scheme().toString(), settings.paths().size());
+    settings.paths().forEach(other.mounts::unplug);
+    copies.forEach(other.mounts::mount);
+    return other.open();
+  }
+
+  /** Starts the pool without waiting for its disks. */
+  TestPool start() throws IOException {
+    time = new MortalTime(new Hasty());
+    JavaErasureCode code = new JavaErasureCode(settings.scheme());
+    pool = Pool.start(settings, own.directory("/a0"), mounts, code, time, halts::incrementAndGet);
+    return this;
+  }
+
+  public TestPool open() throws IOException {
+    return start().awaitRoot();
+  }
+
+  TestPool awaitRoot() throws IOException {
+    await("the pool to open", facts -> facts.state() != PoolFacts.State.UNAVAILABLE);
+    try {
+      root = pool.awaitRoot();
+      return this;
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  TestPool restart() throws IOException {
+    close();
+    return open();
+  }
+
+  /** Kills the process. The disks keep all that has reached them. */
+  public void kill() {
+    mounts.disks().forEach(MemoryDisk::processDeath);
+    time.processDeath();
+  }
+
+  /** Stops the process and all disks at once. */
+  public void losePower(RandomGenerator random) {
+    kill();
+    mounts.disks().forEach(disk -> disk.powerLoss(random));
+  }
+
+  /** Unplugs disks, and waits until the pool has noticed. */
+  public List<MemoryDisk> unplug(String... paths) {
+    List<MemoryDisk> disks = Stream.of(paths).map(mounts::unplug).toList();
+    for (String path : paths)
+      await(
+          path + " to be missed",
+          facts -> halts.get() > 0 || disk(path).state() == PoolFacts.DiskState.MISSING);
+    return disks;
+  }
+
+  PoolFacts.Disk disk(String path) {
+    return pool.facts().disks().stream()
+        .filter(disk -> disk.path().equals(path))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  public void awaitHealthy() {
+    await(
+        "a healthy pool",
+        facts -> facts.state() == PoolFacts.State.HEALTHY && facts.repair().queuedFiles() == 0);
+  }
+
+  PoolFacts await(String what, Predicate<PoolFacts> condition) {
+    for (int tries = 0; tries < 12_000; tries++) {
+      PoolFacts facts = pool.facts();
+      if (condition.test(facts)) return facts;
+      LockSupport.parkNanos(5_000_000);
+    }
+    throw new AssertionError("waited in vain for %s: %s".formatted(what, pool.facts()));
+  }
+
+  /** Writes a new, flushed file with random content, and returns that. */
+  byte[] write(String name, int bytes) throws IOException {
+    byte[] content = new byte[bytes];
+    new Random(name.hashCode() + bytes).nextBytes(content);
+    try (BlockDevice file = root.createDevice(name, bytes)) {
+      file.write(0, ByteBuffer.wrap(content));
+      file.flush();
+    }
+    return content;
+  }
+
+  /** The paths of all files on a disk, below the pool's directory. */
+  List<String> files(String path) throws IOException {
+    Directory top = mounts.open(path).orElseThrow();
+    List<String> files =
+        new ArrayList<>(top.list().stream().filter(name -> !name.equals("shards")).toList());
+    if (top.has("shards"))
+      for (String folder : top.child("shards").list())
+        for (String name : top.child("shards").child(folder).list())
+          files.add("shards/%s/%s".formatted(folder, name));
+    return files;
+  }
+
+  List<String> shards(String path) throws IOException {
+    return files(path).stream().filter(file -> file.startsWith("shards/")).toList();
+  }
+
+  void rot(String path, String file, long offset) {
+    mounts.disk(path).rot(MemoryMounts.DIRECTORY + "/" + file, offset, 3);
+  }
+
+  /** Scrubs the whole pool. Returns the sums. */
+  public Pool.Scrubbed scrub() throws IOException {
+    Pool.Scrubbed sum = new Pool.Scrubbed(Optional.of(Pool.Cursor.START), 0, 0, 0, 0);
+    while (sum.next().isPresent()) {
+      Pool.Scrubbed step = pool.scrub(sum.next().get());
+      sum =
+          new Pool.Scrubbed(
+              step.next(),
+              sum.readBytes() + step.readBytes(),
+              sum.fileBytes() + step.fileBytes(),
+              sum.repairedUnits() + step.repairedUnits(),
+              sum.lostStripes() + step.lostStripes());
+    }
+    return sum;
+  }
+
+  @Override
+  public void close() throws IOException {
+    try {
+      if (pool != null) pool.close();
+    } catch (ProcessDiedError alreadyDead) {
+      // The test has killed it.
+    }
+    mounts.disks().forEach(MemoryDisk::processDeath);
+    if (time != null) time.processDeath();
+  }
+
+  private final class Hasty extends OtherTime {
+    Hasty() {
+      super(Time.system());
+    }
+
+    @Override
+    public void sleep(Duration duration) throws InterruptedException {
+      time.sleep(duration.dividedBy(HASTE));
+    }
+
+    @Override
+    public Gate gate() {
+      return new OtherGate(time.gate(), atMost -> impatient ? atMost.dividedBy(10) : atMost);
+    }
+  }
+}

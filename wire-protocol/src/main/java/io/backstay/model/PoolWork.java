@@ -1,0 +1,74 @@
+package io.backstay.model;
+
+import com.fasterxml.jackson.annotation.JsonValue;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Work on an archive's pool of disks. It belongs to no volume, so the commands that start and watch
+ * it carry the archive's name in place of a volume's.
+ */
+public sealed interface PoolWork extends Work.OnPool {
+  /** The last part of the id of every operation on a pool. */
+  String STEP = "pool";
+
+  @Override
+  default OperationKind kind() {
+    return OperationKind.POOL;
+  }
+
+  /** What happens to a disk. */
+  enum Change {
+    ADD,
+    FAIL,
+    DRAIN;
+
+    @JsonValue
+    public String word() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /**
+   * Changes a disk, then lasts until the pool has rebuilt all shards that have a disk to go to.
+   * Results in {@link WorkResult.DiskChanged}.
+   *
+   * @param path the mount point on the archive's host
+   * @param acceptLoss whether a disk may be given up although files become unreadable
+   */
+  record ChangeDisk(Change change, String path, boolean acceptLoss, Optional<Signed> grant)
+      implements PoolWork {
+    public ChangeDisk {
+      Objects.requireNonNull(change, "change");
+      path = PoolNames.disk(path);
+    }
+
+    /** The {@link Grant#command} that permits this work; its target is the path. */
+    public String command() {
+      return "disk-" + change.word() + (acceptLoss ? "-accepting-loss" : "");
+    }
+
+    @Override
+    public boolean destroys() {
+      return true;
+    }
+
+    @Override
+    public Work with(Optional<Signed> given) {
+      return new ChangeDisk(change, path, acceptLoss, given);
+    }
+  }
+
+  /**
+   * Reads every shard of some files. Results in {@link WorkResult.ObjectsChecked}.
+   *
+   * @param object see {@link PoolNames#object}
+   * @param repair whether to rewrite what is damaged or missing
+   */
+  record CheckObjects(String object, boolean repair) implements PoolWork {
+    public CheckObjects {
+      object = PoolNames.object(object);
+    }
+  }
+}

@@ -1,0 +1,30 @@
+package io.backstay.policy;
+
+import java.util.Map;
+
+/**
+ * The copies that a repair makes (rule Q12).
+ *
+ * @param waiting why volumes get no new copy, by volume
+ */
+public record NewCopiesPlan(ForEachPlan copies, Map<String, String> waiting) implements Plan {
+  @Override
+  public Head head() {
+    return copies.head();
+  }
+
+  @Override
+  public String volume() {
+    return copies.volume();
+  }
+
+  @Override
+  public String server() {
+    return copies.server();
+  }
+
+  @Override
+  public String words() {
+    return copies.words();
+  }
+}

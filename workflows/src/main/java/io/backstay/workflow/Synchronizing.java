@@ -1,0 +1,59 @@
+package io.backstay.workflow;
+
+import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
+import io.backstay.policy.SynchronizePlan;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * Starts or stops sending a volume's log to an archive (rule R5).
+ *
+ * @param from an archive that receives the log, and supplies the earlier points; null for the
+ *     primary archive
+ */
+record Synchronizing(RunSteps steps, Synchronize.Input input, String from) {
+  Synchronize.Result stop() {
+    SynchronizePlan plan = changed();
+    return new Synchronize.Result(
+        plan.volume(), plan.archive(), false, plan.record().version(), null, 0);
+  }
+
+  /** Replicates, writes the record, takes a snapshot, and replicates up to it. */
+  Synchronize.Result start() {
+    var copy = new Replicate.Input(input.volume(), input.archive(), from, input.rateLimit(), null);
+    Replicating replicating = new Replicating(steps, copy);
+    long before = replicating.run("replicate").bytesSent();
+    SynchronizePlan plan = changed();
+    steps.prove(plan.record(), List.of(source(plan)), "snapshot");
+    Replicate.Result last = replicating.run("replicate-again");
+    return new Synchronize.Result(
+        plan.volume(),
+        plan.archive(),
+        true,
+        plan.record().version(),
+        last.gid(),
+        before + last.bytesSent());
+  }
+
+  private String source(SynchronizePlan plan) {
+    return Objects.requireNonNullElse(from, plan.primary());
+  }
+
+  private SynchronizePlan changed() {
+    return steps.reserved(
+        OperationKind.SET_VOLUME,
+        epoch -> {
+          SynchronizePlan plan = steps.plan(choices -> choices.synchronize(input));
+          Signed signed = steps.writeRecord(epoch, plan.record());
+          for (String server : List.of(source(plan), plan.storage()))
+            steps.tell(
+                server,
+                "copies/" + server,
+                epoch,
+                signed,
+                "which archives receive the log of " + plan.volume());
+          return plan;
+        });
+  }
+}

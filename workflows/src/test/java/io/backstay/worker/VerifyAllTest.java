@@ -1,0 +1,32 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.wire.Command;
+import io.backstay.workflow.RunStatus;
+import io.backstay.workflow.VerifyAll;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/** A scrub on request (rule Q1). */
+class VerifyAllTest {
+  @AutoClose private final TestGroup group = TestGroup.start();
+
+  @Test
+  void theStatusGivesEachCopyItsShareOfTheWholeRun() throws Exception {
+    group.servers.protectLogged("log0", 4);
+    group.servers.store("log0", 300);
+    group.servers.store("vol0", 100);
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.Start start && start.volume().equals("vol0"))
+            group.servers.holdStill();
+        },
+        (_, _, _) -> {});
+
+    Started started = group.begin(new VerifyAll.Input(null, null));
+    group.until(() -> group.status(started).step().endsWith("(2 of 2)"));
+
+    assertThat(group.status(started).share()).isEqualTo(new RunStatus.Share(300, 100, 400));
+  }
+}
