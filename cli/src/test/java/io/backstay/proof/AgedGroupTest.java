@@ -84,7 +84,8 @@ class AgedGroupTest {
 
   /**
    * Without an index, this restore ran the archive out of memory. With 96 MiB that took two days of
-   * points, so a smaller heap keeps the test short.
+   * points, so a smaller heap keeps the test short. The heap must still have several MiB to spare,
+   * because on a slow host the automatic hash backup reads the same chain at the same time.
    */
   @Test
   @Slow
@@ -94,7 +95,7 @@ class AgedGroupTest {
     start(9000, 32 << 20);
     assertRestored(8500, "--at", aged.time(8500).plusSeconds(1).toString());
     assertThat(gids("--last", "20")).hasSize(20).contains(aged.lastGid());
-    assertThat(group.pid("a0")).isEqualTo(archive);
+    assertArchiveDidNotCrash();
   }
 
   @Test
@@ -172,7 +173,7 @@ class AgedGroupTest {
     group.succeed("apply", VOLUME, "--gid", "5000", "--yes");
     assertThat(gids().getFirst()).isEqualTo(5000);
     assertRestored(aged.lastGid(), "--gid", Long.toString(aged.lastGid()));
-    assertThat(group.pid("a0")).isEqualTo(archive);
+    assertArchiveDidNotCrash();
   }
 
   private void healImage() throws Exception {
@@ -194,6 +195,10 @@ class AgedGroupTest {
     group.killAndAwaitNext("s0");
     group.succeed("recover", "run", "--yes");
     Age.compare(data, aged.lastGid());
+  }
+
+  private void assertArchiveDidNotCrash() {
+    assertThat(group.pid("a0")).as(() -> "the archive's pid" + group.logs()).isEqualTo(archive);
   }
 
   private List<Long> gids(String... options) {

@@ -130,14 +130,14 @@ final class Staging implements Closeable {
     }
   }
 
-  /** The payloads that a window needs, sorted by address. */
+  /** The payloads that a window needs, sorted by address. The arrays grow to 8 MiB at most. */
   private final class Plan {
-    private final long[] sectors = new long[EXTENTS_MAX + (int) STEP_SECTORS];
-    private final long[] positions = new long[sectors.length];
-    private final int[] lengths = new int[sectors.length];
+    private long[] sectors = new long[EXTENTS_BEFORE];
+    private long[] positions = new long[sectors.length];
+    private int[] lengths = new int[sectors.length];
 
     /** For each payload: its diff's rank in the high bits, and its array index in the low bits. */
-    private final long[] byDiff = new long[sectors.length];
+    private long[] byDiff = new long[sectors.length];
 
     private final BitSet diffs = new BitSet();
     private int count;
@@ -159,6 +159,7 @@ final class Staging implements Closeable {
     }
 
     private void add(Extent extent, Extent.Payload payload) {
+      if (count == sectors.length) grow();
       sectors[count] = extent.at();
       positions[count] = payload.position();
       // If only a small part of a large payload is needed, do not stage it, to avoid repeated
@@ -169,6 +170,15 @@ final class Staging implements Closeable {
       byDiff[count] = (long) extent.rank() << INDEX_BITS | count;
       diffs.set(extent.rank());
       bytes += lengths[count++];
+    }
+
+    /** The last step may exceed {@link #EXTENTS_MAX} by one extent for each of its sectors. */
+    private void grow() {
+      int capacity = Math.min(2 * count, EXTENTS_MAX + (int) STEP_SECTORS);
+      sectors = Arrays.copyOf(sectors, capacity);
+      positions = Arrays.copyOf(positions, capacity);
+      lengths = Arrays.copyOf(lengths, capacity);
+      byDiff = Arrays.copyOf(byDiff, capacity);
     }
 
     int rank(int sorted) {
