@@ -119,6 +119,18 @@ public final class MemoryDisk {
     return mount;
   }
 
+  /**
+   * The mount of the only process, or a new one if the last process is dead. A hook that may run in
+   * a background thread should kill this mount: by the time that it runs, {@link #processDeath}
+   * could already mean the next process.
+   */
+  public Mount current() {
+    return locked(() -> {
+      if (only.dead) only = new Mount("process " + ++lives);
+      return only;
+    });
+  }
+
   /** For the only process of this host. */
   public Directory directory(String path) {
     return current().directory(path);
@@ -362,14 +374,6 @@ public final class MemoryDisk {
     if (!at.isAbsolute())
       throw new IllegalArgumentException("'" + path + "' is not an absolute path");
     return at.normalize();
-  }
-
-  /** The mount of the only process, or a new one if the last process is dead. */
-  private Mount current() {
-    return locked(() -> {
-      if (only.dead) only = new Mount("process " + ++lives);
-      return only;
-    });
   }
 
   /** The folder at a path. Missing parents are created durably. */

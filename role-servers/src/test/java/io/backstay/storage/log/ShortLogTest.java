@@ -7,6 +7,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Session;
 import io.backstay.twin.Extra;
+import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Slow;
 import io.backstay.wlog.LogLayout;
@@ -100,8 +101,9 @@ class ShortLogTest extends CutsGround {
 
   private boolean diesAt(long at) throws IOException {
     AtomicLong operations = new AtomicLong();
-    disk.beforeEachOperation(operation -> {
-      if (operations.incrementAndGet() == at) disk.processDeath();
+    MemoryDisk.Mount process = disk.current();
+    disk.beforeEachOperation(_ -> {
+      if (operations.incrementAndGet() == at) process.die();
     });
     try {
       accept();
