@@ -4,14 +4,17 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.Exclusion;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
+import io.backstay.model.Work;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -25,6 +28,7 @@ final class Inspection {
   private final Expectations expectations;
   private final Map<String, RestoreModel> restored = new TreeMap<>();
   private final Map<String, Integer> pathsUsed = new HashMap<>();
+  private final Set<String> overwritten = new HashSet<>();
   private long bytesCompared;
   private long restoresCompared;
 
@@ -54,8 +58,9 @@ final class Inspection {
   }
 
   /** Called for each restore to this path. */
-  void pathUsed(SimulatedNode node, String path) {
+  void pathUsed(SimulatedNode node, String path, Work.Overwrite overwrite) {
     pathsUsed.merge(node.name() + path, 1, Integer::sum);
+    if (overwrite == Work.Overwrite.OVERWRITE) overwritten.add(node.name() + path);
   }
 
   private boolean isOnlyOnce(SimulatedNode node, String path) {
@@ -306,7 +311,7 @@ final class Inspection {
   /** Checks a restore that was reported as complete. */
   void restored(RestoreModel done) throws IOException {
     // A second restore to the same path may already be overwriting it.
-    if (!isOnlyOnce(done.node(), done.path())) return;
+    if (overwritten.contains(done.node().name() + done.path())) return;
     restored.put(done.operation(), done);
     restoresCompared++;
     compare(done);

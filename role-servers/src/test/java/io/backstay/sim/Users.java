@@ -152,7 +152,7 @@ final class Users {
 
   private StoredRun restore(
       VolumeModel volume, long gid, Restoring target, Work.Overwrite overwrite) {
-    inspection.pathUsed(target.onto().node(), target.path());
+    inspection.pathUsed(target.onto().node(), target.path(), overwrite);
     return start(
         "restore",
         volume,
