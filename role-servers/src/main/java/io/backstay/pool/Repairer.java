@@ -37,7 +37,10 @@ final class Repairer {
   /** The repair runs at half speed until the archive has left the pool alone for this long. */
   private static final Duration BUSY_FOR = Duration.ofSeconds(1);
 
-  /** The repair of a file up to this size mostly waits for flushes, so several share that wait. */
+  /**
+   * Repairing a file of up to this size takes less time than flushing the disks afterwards. Such
+   * files are repaired concurrently, so that their flushes overlap.
+   */
   private static final long SMALL_BYTES = 1 << 20;
 
   private static final int SMALL_AT_ONCE = 16;
@@ -222,13 +225,18 @@ final class Repairer {
   }
 
   private boolean isDue(Inode inode, int margin) {
-    if (inode.isSmall()) return false;
-    Census.Layout layout = Census.Layout.of(inode);
-    return need(layout) == Need.REPAIR && margin(layout) <= margin;
+    return layoutOf(inode)
+        .filter(layout -> need(layout) == Need.REPAIR && margin(layout) <= margin)
+        .isPresent();
   }
 
   private Optional<Census.Layout> layoutOf(long file) throws IOException {
-    return tree.inode(file).filter(inode -> !inode.isSmall()).map(Census.Layout::of);
+    return tree.inode(file).flatMap(Repairer::layoutOf);
+  }
+
+  /** Empty for a file that is stored in its inode, and so has no shards. */
+  private static Optional<Census.Layout> layoutOf(Inode inode) {
+    return inode.isSmall() ? Optional.empty() : Optional.of(Census.Layout.of(inode));
   }
 
   private void markForRecheck() throws IOException {
@@ -261,7 +269,7 @@ final class Repairer {
   }
 
   /**
-   * Repairs files side by side.
+   * Repairs the files concurrently.
    *
    * @param files their paths, by id
    * @param failure receives the first error
@@ -296,7 +304,10 @@ final class Repairer {
     if (Thread.interrupted()) throw new InterruptedException();
   }
 
-  /** The first work runs in this thread, so an interrupt reaches the repair of a large file. */
+  /**
+   * Unlike {@link Time#forkAll}, this runs the first repair in the calling thread. A large file is
+   * repaired alone, so interrupting the caller stops its repair.
+   */
   private void runAll(List<BackgroundTask.Work> all) throws IOException {
     List<BackgroundTask> others =
         all.stream().skip(1).map(work -> new BackgroundTask("repair", work, time)).toList();
@@ -334,7 +345,7 @@ final class Repairer {
     }
   }
 
-  /** Call this only while {@link #turn} is held for this file. */
+  /** The caller, or the thread that waits for it in {@link #runAll}, must hold {@link #turn}. */
   private FileCheck repair(PoolFile file, Predicate<Disk> leave, Pool.Pace pace)
       throws IOException, InterruptedException {
     ShardSet shards = file.shards().orElseThrow();
@@ -343,13 +354,13 @@ final class Repairer {
       FileCheck check = FileCheck.repairing(file, parts);
       check.all((readBytes, fileBytes) -> {
         if (Thread.interrupted()) throw new InterruptedException();
-        // A copy is not worth filling a disk for.
+        // Stop moving a shard when its new disk runs short of space. The old shard stays valid.
         for (Shard copy : shards.copies())
           if (copy.disk.space.bulkBytes() <= 0) shards.dropCopy(copy);
         pace.step(readBytes, fileBytes);
       });
       List<Shard> replaced = check.concludeRebuild();
-      // The old shards go only when it is durable that their copies, which were read back, count.
+      // Delete the old shards only after the inode that names their verified copies is durable.
       if (!replaced.isEmpty()) parts.names().commit();
       for (Shard shard : replaced) delete(shard.disk, file.id);
       return check;

@@ -33,7 +33,7 @@ final class Table {
   private static final int WRITE_BYTES = 1 << 20;
 
   /**
-   * How a label names a table.
+   * Identifies a table in a disk's label.
    *
    * @param id random, so that no two tables ever have the same name
    */
@@ -49,7 +49,7 @@ final class Table {
     Optional<Map.Entry<String, byte[]>> next() throws IOException;
   }
 
-  /** Finds a page, perhaps in a cache. */
+  /** Provides a table's pages, from a cache or from the disks. */
   interface Pages {
     ByteBuffer get(Table table, long offset) throws IOException;
   }
@@ -182,8 +182,8 @@ final class Table {
   }
 
   /**
-   * Replaces the bad copies if a read has met one. Only once, because a failing disk may spoil each
-   * new copy; the scrub finds those.
+   * Rewrites the damaged copies of this table if a read has found one. This happens only once per
+   * table, because a failing disk may corrupt every new copy. The scrub finds later damage.
    */
   void mend() throws IOException {
     if (!metBadCopy || wasMended) return;
@@ -202,6 +202,7 @@ final class Table {
     return damaged;
   }
 
+  /** Unlike {@link #readingAhead}, this never falls back to the copy on another disk. */
   private boolean isIntactOn(Disk disk) throws IOException {
     Map<Long, ByteBuffer> read = Map.of();
     for (long offset : pageOffsets.values()) {
