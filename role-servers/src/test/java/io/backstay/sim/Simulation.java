@@ -304,6 +304,8 @@ final class Simulation {
 
   /** Invariant 6, after all repairs and another restart. */
   private void everythingMustBeSteady() throws IOException, InterruptedException {
+    // A server may still be waiting for the catalog to admit the operation of a terminated run.
+    scheduler.sleep(Duration.ofMinutes(1).toNanos());
     await("operations of runs that are over", ENDS_WITHIN, this::nothingRuns, () -> {});
     for (SimulatedServer server : group.servers()) {
       if (random.nextBoolean()) server.stopInOrder();
