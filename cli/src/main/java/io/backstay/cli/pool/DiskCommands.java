@@ -12,6 +12,7 @@ import io.backstay.client.status.ServerPool;
 import io.backstay.diagnosis.Step.Disk.Verb;
 import io.backstay.model.PoolNames;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.PoolFacts;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -109,12 +110,24 @@ public final class DiskCommands {
       PoolClient client = shell.client().pools();
       String disk = PoolNames.disk(path);
       client.requireOperator();
-      client.facts(archive);
+      String kind = isHealthy(client.facts(archive), disk) ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes)
         new Confirmation(shell)
-            .ask(archive, "the shards on the disk %s of %s%s".formatted(disk, archive, lost));
+            .ask(archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
       return follow(client.fail(archive, disk, acceptLoss));
+    }
+
+    /**
+     * A path can be listed twice: for a missing disk, and for the disk that is now mounted there.
+     * The missing disk is given up first, so repeating the command would hit the healthy one.
+     */
+    private static boolean isHealthy(PoolFacts pool, String path) {
+      return pool.disks().stream()
+          .filter(disk -> disk.path().equals(path))
+          .map(PoolFacts.Disk::state)
+          .toList()
+          .equals(List.of(PoolFacts.DiskState.HEALTHY));
     }
   }
 
