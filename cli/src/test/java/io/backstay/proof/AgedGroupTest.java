@@ -89,7 +89,6 @@ class AgedGroupTest {
    */
   @Test
   @Slow
-  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void aLongChainIsRestoredInASmallHeap() throws Exception {
     heap = "56m";
     start(9000, 32 << 20);

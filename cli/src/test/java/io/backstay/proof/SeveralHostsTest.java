@@ -2,7 +2,7 @@ package io.backstay.proof;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Slow;
+import io.backstay.twin.Extra;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A group on two hosts, from the first command to the loss of the first host. */
 @Execution(ExecutionMode.CONCURRENT)
-@Slow
+@Extra
 class SeveralHostsTest {
   @TempDir private Path scratch;
 

@@ -7,6 +7,7 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.cli.terminal.Schema;
 import io.backstay.device.Tools;
 import io.backstay.seam.Time;
+import io.backstay.twin.Extra;
 import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,6 +39,19 @@ class RunningMachineTest {
 
   @Test
   void aRunningMachineIsRestoredAsItWasAtOneMoment() throws Exception {
+    LiveGroup.requireTemporal();
+    try (TestMachine machine = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
+        MachineGroup group = MachineGroup.up(directory, machine)) {
+      group.other("vm", "add", "web");
+      group.backstay("backup", "full", "web-*").fitting("backup-several");
+      machine.switchOff(); // The guest would keep a processor busy.
+      restoresAnotherMachine(group, machine, newest(group, machine));
+    }
+  }
+
+  @Extra
+  @Test
+  void backupsSurviveAKillAndEveryKindOfRestoreWorks() throws Exception {
     LiveGroup.requireTemporal();
     try (TestMachine machine = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
         MachineGroup group = MachineGroup.up(directory, machine)) {
@@ -81,7 +95,10 @@ class RunningMachineTest {
       assertThat(machine.leftFiles()).isEmpty();
 
       readsAFile(group);
+      // The second backup has no definition; the first backup's definition is still valid.
       restoresAnotherMachine(group, machine, second);
+      runsBesideTheOriginal(machine);
+      startsAnotherMachineAtOnce(group, machine, directory.resolve("copies"));
 
       JsonNode listed = group.other("vm", "list");
       assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
@@ -103,7 +120,6 @@ class RunningMachineTest {
     assertThat(found.resolve("motd")).hasContent(TestMachine.MESSAGE);
   }
 
-  /** The second backup has no definition; the first backup's definition is still valid. */
   private void restoresAnotherMachine(MachineGroup group, TestMachine machine, long moment)
       throws Exception {
     Path copies = Files.createDirectory(directory.resolve("copies"));
@@ -124,11 +140,13 @@ class RunningMachineTest {
     try (var files = Files.list(copies)) {
       assertThat(files).hasSize(2);
     }
+  }
+
+  private static void runsBesideTheOriginal(TestMachine machine) throws Exception {
     machine.virsh("start", "web-test");
     for (String name : new String[] {"web", "web-test"})
       assertThat(machine.virsh("domstate", name)).isEqualTo("running");
     machine.virsh("destroy", "web-test");
-    startsAnotherMachineAtOnce(group, machine, copies);
   }
 
   /** The VM's previous disks are left unchanged (rule V6). */
