@@ -202,6 +202,8 @@ class ServingCommandsTest {
     try (RawClient client = connect("seen")) {
       client.store(0, new byte[512]);
     }
+    // Otherwise the scrub's metrics would appear only after ten minutes.
+    group.succeed("verify", "seen", "--full");
     group.succeed("verify", "seen", "--source");
 
     LiveGroup.await(

@@ -36,7 +36,9 @@ public final class Sample {
     Collections.shuffle(others, new Random(1));
     while (many-- > 0 && !others.isEmpty()) fixed.add(others.removeLast());
     return switch (selection) {
-      case Selection.Named _, Selection.Fixed _ -> fixed;
+      case Selection.Fixed _ -> fixed;
+      // JUnit fails a parameterized test that has no cases.
+      case Selection.Named _ -> fixed.isEmpty() ? cases.stream().limit(1).toList() : fixed;
       case Selection.All _ -> cases;
       // Lists of different lengths start at different shares.
       case Selection.Share share ->
