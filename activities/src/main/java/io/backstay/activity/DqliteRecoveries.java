@@ -7,6 +7,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.DqliteExchange;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import io.temporal.activity.Activity;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.client.ActivityCanceledException;
@@ -114,6 +115,6 @@ public final class DqliteRecoveries implements DqliteActivities {
 
   /** Revokes the directory access that an operator granted for this run only (rule U2). */
   private void withdrawPaths(String cluster) {
-    calls.ask(calls.catalogServer(), new Command.WithdrawPaths(cluster), Reply.Done.class);
+    calls.ask(Servers.CATALOG, new Command.WithdrawPaths(cluster), Reply.Done.class);
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.activity;
 
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.temporal.api.common.v1.Payload;
 import io.temporal.api.common.v1.WorkflowExecution;
 import io.temporal.api.enums.v1.WorkflowExecutionStatus;
 import io.temporal.api.history.v1.WorkflowExecutionStartedEventAttributes;
@@ -21,6 +22,9 @@ public record LatestRun(
     WorkflowExecution execution,
     DescribeWorkflowExecutionResponse described,
     WorkflowExecutionStartedEventAttributes began) {
+
+  /** The memo field, a JSON string, with the original run id of a run that was started again. */
+  public static final String MEMO_ORIGINAL_RUN = "original-run";
 
   /**
    * Asks Temporal; empty if there is no such run.
@@ -69,8 +73,13 @@ public record LatestRun(
         == WorkflowExecutionStatus.WORKFLOW_EXECUTION_STATUS_RUNNING;
   }
 
-  /** The run id in the run's first event. Unlike the current id, it survives a reset (rule K3). */
+  /**
+   * The id with which the run first started. Unlike the current id, it survives a reset (rule K3)
+   * and the loss of Temporal's database (rule C1).
+   */
   public String originalRunId() {
+    Payload kept = began.getMemo().getFieldsMap().get(MEMO_ORIGINAL_RUN);
+    if (kept != null) return kept.getData().toStringUtf8().replace("\"", "");
     String original = began.getOriginalExecutionRunId();
     return original.isEmpty() ? execution.getRunId() : original;
   }

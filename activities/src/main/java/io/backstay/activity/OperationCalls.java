@@ -10,6 +10,7 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import io.temporal.activity.Activity;
 import io.temporal.activity.ActivityExecutionContext;
 import io.temporal.client.ActivityCanceledException;
@@ -274,7 +275,7 @@ public final class OperationCalls implements OperationActivities {
     boolean timedOut = Thread.interrupted(); // set if a hung server caused a timeout
     try {
       calls.askIfThere(
-          calls.catalogServer(), new Command.LeaveCancel(order.operation(), run), Reply.Done.class);
+          Servers.CATALOG, new Command.LeaveCancel(order.operation(), run), Reply.Done.class);
     } finally {
       if (timedOut) Thread.currentThread().interrupt();
     }

@@ -6,6 +6,7 @@ import io.backstay.model.Reservation;
 import io.backstay.model.Signed;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +34,7 @@ public final class Reservations implements ReservationActivities {
     if (request.operation().needsRecord()) calls.volume(request.volume());
     Optional<Long> supersedes = Optional.empty();
     for (int turn = 1; ; turn++) {
-      Reply reply = calls.asked(calls.catalogServer(), command(request, supersedes));
+      Reply reply = calls.asked(Servers.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
       supersedes = Optional.of(overHolder(reply, turn).epoch());
     }
@@ -74,41 +75,40 @@ public final class Reservations implements ReservationActivities {
 
   @Override
   public void release(String volume, long epoch) {
-    calls.ask(calls.catalogServer(), new Command.Release(volume, epoch), Reply.Done.class);
+    calls.ask(Servers.CATALOG, new Command.Release(volume, epoch), Reply.Done.class);
   }
 
   @Override
   public void endRun(String originalRunId) {
-    calls.ask(calls.catalogServer(), new Command.EndRun(originalRunId), Reply.Done.class);
+    calls.ask(Servers.CATALOG, new Command.EndRun(originalRunId), Reply.Done.class);
   }
 
   @Override
   public Signed writeProtection(long epoch, ProtectionRecord record) {
     return calls
-        .ask(
-            calls.catalogServer(),
-            new Command.WriteProtection(epoch, record),
-            Reply.SignedRecord.class)
+        .ask(Servers.CATALOG, new Command.WriteProtection(epoch, record), Reply.SignedRecord.class)
         .record();
   }
 
   @Override
   public Signed adopt(ProtectionRecord record, long epoch) {
-    String catalog = calls.catalogServer();
+
     // An earlier attempt may have written the record, or the volume was only partly cleared.
     for (Signed known :
-        calls.ask(catalog, new Command.ReadCatalog(), Reply.CatalogRecords.class).protections()) {
+        calls
+            .ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class)
+            .protections()) {
       ProtectionRecord protectionRecord = ServerCalls.read(known);
       if (protectionRecord.volume().equals(record.volume())
           && protectionRecord.born().equals(record.born())) return known;
     }
     return calls
-        .ask(catalog, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)
+        .ask(Servers.CATALOG, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)
         .record();
   }
 
   @Override
   public void removeProtection(long epoch, String volume) {
-    calls.ask(calls.catalogServer(), new Command.RemoveProtection(epoch, volume), Reply.Done.class);
+    calls.ask(Servers.CATALOG, new Command.RemoveProtection(epoch, volume), Reply.Done.class);
   }
 }

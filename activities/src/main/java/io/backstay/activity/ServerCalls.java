@@ -5,9 +5,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Reservation;
-import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
@@ -195,22 +193,11 @@ public final class ServerCalls {
    */
   Optional<Signed> grant(String operation) {
     Command find = new Command.FindGrant(Command.Start.runOf(operation));
-    return ask(catalogServer(), find, Reply.Granted.class).grant();
+    return ask(Servers.CATALOG, find, Reply.Granted.class).grant();
   }
 
   public List<ScheduleRecord> schedules() {
-    return ask(catalogServer(), new Command.ListSchedules(), Reply.Schedules.class).schedules();
-  }
-
-  String catalogServer() {
-    return catalog().servers(Role.CATALOG).stream()
-        .map(ServerRecord::name)
-        .findFirst()
-        .orElseThrow(() ->
-            RefusalFailure.of(
-                Refusal.of(RefusalCode.STARTING, "no catalog server has been discovered yet")
-                    .attempted("read the catalog")
-                    .next("to see the group's servers: backstay status")));
+    return ask(Servers.CATALOG, new Command.ListSchedules(), Reply.Schedules.class).schedules();
   }
 
   /**
@@ -238,7 +225,7 @@ public final class ServerCalls {
     ProtectionRecord known = catalog().volumes().get(name);
     if (known != null) return known;
     Reply.CatalogRecords records =
-        ask(catalogServer(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+        ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
     TreeSet<String> names = new TreeSet<>();
     for (Signed signed : records.protections()) {
       ProtectionRecord record = read(signed);

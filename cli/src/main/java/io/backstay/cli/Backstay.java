@@ -12,6 +12,7 @@ import io.backstay.cli.administration.TemporalCommand;
 import io.backstay.cli.administration.UndeleteCommand;
 import io.backstay.cli.administration.UpCommand;
 import io.backstay.cli.administration.VolumeCommands;
+import io.backstay.cli.catalog.CatalogCommands;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.TypedCommand;
 import io.backstay.cli.console.ConsoleCommands;
@@ -116,7 +117,7 @@ public final class Backstay implements Callable<Integer> {
    * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
-      "up down host join* operator status* console* check* doctor* log* recover* repair* volume* undelete*+ vm* backup+ snapshot+"
+      "up down host catalog join* operator status* console* check* doctor* log* recover* repair* volume* undelete*+ vm* backup+ snapshot+"
           + " point* restore+ file* export* verify+ heal disk* object* apply*+ replicate synchronize primary"
           + " target retain merge*+ kick* notify kit schedule policy run+ temporal inspect convert"
           + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";
@@ -241,6 +242,7 @@ public final class Backstay implements Callable<Integer> {
     return switch (word) {
       case "up" -> new UpCommand().in(shell);
       case "down" -> new DownCommand().in(shell);
+      case "catalog" -> CatalogCommands.of(shell);
       case "host" -> HostCommands.of(shell);
       case "operator" -> OperatorCommands.of(shell);
       case "join" -> new JoinCommand().in(shell);

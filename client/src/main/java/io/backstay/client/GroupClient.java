@@ -11,6 +11,7 @@ import io.backstay.client.schedule.RetentionClient;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.server.ServerClient;
+import io.backstay.client.status.CatalogClient;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.volume.VolumeClient;
@@ -88,5 +89,10 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** Passes for the web console and the HTTP API. */
   public ConsoleClient console() {
     return new ConsoleClient(connection);
+  }
+
+  /** The nodes of the catalog. */
+  public CatalogClient catalog() {
+    return new CatalogClient(connection);
   }
 }

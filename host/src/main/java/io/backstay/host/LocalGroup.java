@@ -181,6 +181,7 @@ public final class LocalGroup implements Closeable {
     GroupFile file = read();
     String catalog = file.catalog().name();
     boolean runs = processes.process(catalog).isPresent();
+    if (new LostCatalog(layout, file).usesRaft()) return; // A leader brings it up to date.
     if (file.hosts().isEmpty() || !file.has(catalog) || (runs && !replaced.contains(catalog)))
       return;
     try {
@@ -214,7 +215,12 @@ public final class LocalGroup implements Closeable {
             .map(ServerRecord::role)
             .findFirst();
     if (role.equals(Optional.of(Role.CATALOG))) {
-      Optional<Instant> copied = new LostCatalog(layout, group).replace();
+      LostCatalog catalog = new LostCatalog(layout, group);
+      Optional<Instant> copied = catalog.replace();
+      if (catalog.usesRaft()) {
+        say.accept("  %s is starting empty, and the catalog's leader will fill it".formatted(lost));
+        return;
+      }
       say.accept(
           copied
               .map(at ->
@@ -346,6 +352,18 @@ public final class LocalGroup implements Closeable {
     return !file.isOfOperator()
         && !processes.lives(file)
         && !GroupConnection.listens(file.catalog().address());
+  }
+
+  /** Whether this is another host, and the first host's catalog node does not answer. */
+  public boolean isFirstHostLost() throws RefusedException, IOException, InterruptedException {
+    GroupFile file = read();
+    if (file.isOfFirstHost()) return false;
+    try {
+      connection().requireReachable(file, file.catalog());
+      return false;
+    } catch (UnreachableException e) {
+      return true;
+    }
   }
 
   public Refusal stopped() {

@@ -2,6 +2,8 @@ package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.backstay.model.ActiveHost;
+import io.backstay.model.OpenRun;
 import io.backstay.model.Pass;
 import io.backstay.model.Reservation;
 import io.backstay.model.Revocations;
@@ -32,7 +34,11 @@ import java.util.List;
   @JsonSubTypes.Type(value = CatalogChange.ScheduleRemoved.class, name = "schedule-removed"),
   @JsonSubTypes.Type(value = CatalogChange.PassRecorded.class, name = "pass-recorded"),
   @JsonSubTypes.Type(value = CatalogChange.PassRevoked.class, name = "pass-revoked"),
-  @JsonSubTypes.Type(value = CatalogChange.AllPassesRevoked.class, name = "all-passes-revoked")
+  @JsonSubTypes.Type(value = CatalogChange.AllPassesRevoked.class, name = "all-passes-revoked"),
+  @JsonSubTypes.Type(value = CatalogChange.NodesChanged.class, name = "nodes-changed"),
+  @JsonSubTypes.Type(value = CatalogChange.Activated.class, name = "activated"),
+  @JsonSubTypes.Type(value = CatalogChange.RunRecorded.class, name = "run-recorded"),
+  @JsonSubTypes.Type(value = CatalogChange.RunForgotten.class, name = "run-forgotten")
 })
 sealed interface CatalogChange {
 
@@ -80,6 +86,18 @@ sealed interface CatalogChange {
   record PassRevoked(Revocations.Revoked pass, Instant at) implements OfPasses {}
 
   record AllPassesRevoked(Instant at) implements OfPasses {}
+
+  /** Replaces the operator's list of nodes (rule C17). Since format version 4. */
+  record NodesChanged(Signed nodes) implements CatalogChange {}
+
+  /** Names the active host (rule C12). Since format version 4. */
+  record Activated(ActiveHost active) implements CatalogChange {}
+
+  /** Replaces the open run with the same original run id (rule C1). Since format version 4. */
+  record RunRecorded(OpenRun run) implements CatalogChange {}
+
+  /** Since format version 4. */
+  record RunForgotten(String originalRunId) implements CatalogChange {}
 
   /** The body of a log entry: changes that become durable atomically. */
   record Batch(List<CatalogChange> changes) {

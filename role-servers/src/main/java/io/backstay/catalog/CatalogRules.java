@@ -2,8 +2,10 @@ package io.backstay.catalog;
 
 import io.backstay.catalog.CatalogState.Protection;
 import io.backstay.catalog.CatalogState.Server;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.Exclusion;
 import io.backstay.model.Names;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -70,8 +72,13 @@ final class CatalogRules {
       case Command.WriteProtection write -> writeProtection(state, write, signer);
       case Command.RemoveProtection remove -> removeProtection(state, remove);
       case Command.AdoptVolume adopt -> adopt(state, adopt, now, signer);
-      case Command.ListSchedules _ ->
-          unchanged(state, new Reply.Schedules(List.copyOf(state.schedules().values())));
+      case Command.ListSchedules _ -> unchanged(state, RunRegister.schedules(state));
+      case Command.ChangeNodes(Signed nodes) -> NodeRegister.change(state, nodes, signer);
+      case Command.Activate(ActiveHost active) -> NodeRegister.activate(state, active);
+      case Command.RecordRun(OpenRun run) -> RunRegister.record(state, run);
+      case Command.CancelRun(String workflowId) -> RunRegister.cancel(state, workflowId);
+      case Command.ForgetRun(String run) -> RunRegister.forget(state, run);
+      case Command.ListOpenRuns _ -> unchanged(state, new Reply.OpenRuns(state.runs().open()));
       case Command.WriteSchedule write -> ScheduleRules.write(state, write);
       case Command.RemoveSchedule remove -> ScheduleRules.remove(state, remove);
       case Command.Reserve reserve -> reserve(state, reserve, now);

@@ -5,15 +5,16 @@ import io.backstay.model.History;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.CommandRights;
 import io.backstay.server.RoleService;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.Gauge;
@@ -28,13 +29,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The catalog of a group, on one host (rule K1): servers, protection records, reservations. All of
- * these change only by compare-and-set. Each reply is sent only when the state that it reflects is
- * durable.
+ * The catalog of a group (rule K1): servers, protection records, reservations. All of these change
+ * only by compare-and-set. Each reply is sent only when the state that it reflects is durable.
  *
  * <p>The steps of a command: {@link #answer} checks the permission of the peer, {@code
- * CatalogRules} evaluates the command against the latest state, and {@code CatalogStore} makes the
- * changes durable and replies.
+ * CatalogRules} evaluates the command against the latest state, and a {@code CatalogStore} makes
+ * the changes durable and replies. By itself, this class uses the files of one node; {@link
+ * CatalogNode} gives it a Raft log instead.
  */
 public final class CatalogService implements RoleService {
   /** The log is replaced with a snapshot at this size. */
@@ -75,7 +76,7 @@ public final class CatalogService implements RoleService {
         metrics,
         "revision",
         "number of changes since the group was created",
-        open -> open.state().revision());
+        open -> open.newest().map(CatalogState::revision).orElse(0L));
     gauge(
         metrics,
         "log.bytes",
@@ -85,7 +86,12 @@ public final class CatalogService implements RoleService {
         metrics,
         "reservations",
         "volumes that are reserved for a run",
-        open -> open.state().reservations().size());
+        open -> open.newest().map(state -> state.reservations().size()).orElse(0));
+    gauge(
+        metrics,
+        "open.runs",
+        "runs that would be started again if Temporal lost its database",
+        open -> open.newest().map(state -> state.runs().open().size()).orElse(0));
   }
 
   private void gauge(
@@ -98,21 +104,46 @@ public final class CatalogService implements RoleService {
 
   @Override
   public void start() throws IOException {
-    store =
-        Optional.of(
-            CatalogStore.open(
-                directory,
-                group,
-                logBytesMax,
-                () ->
-                    FormerCatalog.find(directory, signer, time)
-                        .orElseGet(() -> CatalogState.empty(group, History.first(time.random())))));
+    use(
+        openFiles(() ->
+            FormerCatalog.find(directory, signer, time)
+                .orElseGet(() -> CatalogState.empty(group, History.first(time.random())))));
     // The new snapshot contains everything in the copy. Delete the copy, so that stale data is not
     // used if the snapshot is ever lost.
     if (directory.has(CatalogCopy.FILE)) {
       directory.delete(CatalogCopy.FILE);
+      directory.delete(FormerCatalog.NODES);
       directory.sync();
     }
+  }
+
+  FileStore openFiles(FileStore.Beginning beginning) throws IOException {
+    return FileStore.open(directory, group, logBytesMax, beginning);
+  }
+
+  /** Switches to another store. The caller closes the previous one. */
+  void use(CatalogStore next) {
+    store = Optional.of(next);
+  }
+
+  Optional<CatalogStore> current() {
+    return store;
+  }
+
+  Optional<CatalogState> newest() {
+    return store.flatMap(CatalogStore::newest);
+  }
+
+  /** Whether a server knows a later state than this one (rule J5). */
+  boolean isOld(CatalogState state) {
+    return later.find(state).isPresent();
+  }
+
+  /** Prepares an empty directory, so that the catalog begins a new history from this copy. */
+  public static void beginWith(Directory directory, CatalogCopy copy, Optional<Signed> nodes)
+      throws IOException {
+    if (nodes.isPresent()) directory.publish(FormerCatalog.NODES, Cbor.write(nodes.get()));
+    copy.store(directory);
   }
 
   /**
@@ -121,19 +152,22 @@ public final class CatalogService implements RoleService {
    * @throws IOException naming the missing or damaged file
    */
   public static boolean isIn(Directory directory, String group) throws IOException {
-    return CatalogStore.read(directory, group).isPresent()
-        || CatalogCopy.load(directory).isPresent();
+    return FileStore.read(directory, group).isPresent() || CatalogCopy.load(directory).isPresent();
   }
 
   /**
-   * Reads the directory's files into a copy that can start a catalog. Empty if there are no files.
-   * Changes nothing.
+   * Reads the directory's files into an unsigned copy. Empty if there are no files. Changes
+   * nothing.
    *
    * @throws IOException naming the missing or damaged file
    */
   public static Optional<CatalogCopy> copyOf(Directory directory, String group, Instant now)
       throws IOException {
-    return CatalogStore.read(directory, group).map(state -> new CatalogCopy(now, state.records()));
+    Optional<CatalogState> state =
+        RaftFiles.isIn(directory)
+            ? new RaftFiles(directory).read().state()
+            : FileStore.read(directory, group);
+    return state.map(found -> new CatalogCopy(now, found.records()));
   }
 
   /**
@@ -142,29 +176,34 @@ public final class CatalogService implements RoleService {
    * @throws IOException naming the missing or damaged file
    */
   public static Optional<CatalogMark> markIn(Directory directory, String group) throws IOException {
-    return CatalogStore.read(directory, group).map(CatalogState::mark);
+    return FileStore.read(directory, group).map(CatalogState::mark);
   }
 
   @Override
   public Optional<CatalogMark> catalogMark() {
-    return store.map(open -> open.state().mark());
+    return newest().map(CatalogState::mark);
   }
 
   @Override
-  public Optional<List<ServerRecord>> catalogServers() {
-    return store.map(open -> open.state().records().servers());
+  public Optional<Membership> membership() {
+    return newest().map(CatalogState::membership);
+  }
+
+  CatalogCopy signedCopy(CatalogState state) {
+    Reply.CatalogRecords records = state.records();
+    return new CatalogCopy(
+        time.now(), records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records)))));
   }
 
   @Override
-  public Reply answer(Peer peer, Command command) throws RefusedException, IOException {
+  public Reply answer(Peer peer, Command command)
+      throws RefusedException, IOException, InterruptedException {
     requireGroup(peer);
     return switch (command) {
       case Command.ForCatalog asked -> {
         CommandRights.requireRole(peer, asked);
         if (asked instanceof Command.ReadCatalog read) hear(peer, read);
-        else later.requireNone(store().state());
-        Reply reply =
-            store().answer(state -> CatalogRules.decide(state, asked, time.now(), signer));
+        Reply reply = decide(asked);
         yield asked instanceof Command.ReadCatalog read
                 && reply instanceof Reply.CatalogRecords records
             ? missingPart(read, records)
@@ -182,13 +221,25 @@ public final class CatalogService implements RoleService {
     };
   }
 
+  /** The store also confirms a refusal, because a deposed leader's state may be out of date. */
+  Reply decide(Command.ForCatalog command)
+      throws RefusedException, IOException, InterruptedException {
+    return store()
+        .answer(state ->
+            later
+                .find(state)
+                .filter(_ -> !(command instanceof Command.ReadCatalog))
+                .map(refusal -> CatalogRules.refused(state, refusal))
+                .orElseGet(() -> CatalogRules.decide(state, command, time.now(), signer)));
+  }
+
   /** Reporting a state newer than ours blocks all changes, so it requires proof (rule U9). */
   private void hear(Peer peer, Command.ReadCatalog read) throws RefusedException {
     if (read.known().isEmpty()) return;
     CatalogMark known = read.known().get();
     boolean isTrue =
-        store().state().mark().continues(known)
-            || read.proof().filter(proof -> signer.hasSigned(Cbor.write(known), proof)).isPresent();
+        catalogMark().filter(own -> own.continues(known)).isPresent()
+            || read.proof().filter(proof -> signer.hasIssued(known, proof)).isPresent();
     if (isTrue) later.heard(peer, known);
     else LOG.warn("{} claims to have seen {}, but has no proof", peer.name(), known);
   }
@@ -207,7 +258,8 @@ public final class CatalogService implements RoleService {
     CatalogMark mark = records.mark();
     Optional<Proof> known = newestProof;
     if (known.isPresent() && known.get().mark().equals(mark)) return known.get();
-    Proof proof = new Proof(mark, signer.sign(Cbor.write(mark)), records.hashOfVolumes());
+    CatalogProof content = CatalogProof.of(records);
+    Proof proof = new Proof(mark, signer.sign(Cbor.write(content)), content.volumes());
     newestProof = Optional.of(proof);
     return proof;
   }

@@ -2,6 +2,7 @@ package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.authority.Authority;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Grant;
 import io.backstay.model.History;
@@ -12,6 +13,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -55,6 +57,8 @@ record CatalogState(
     Loss loss,
     SortedMap<String, ScheduleRecord> schedules,
     PassRegister passes,
+    NodeRegister nodes,
+    RunRegister runs,
     Sizes sizes) {
   /**
    * Describes the changes that were lost because the catalog was started from an older copy.
@@ -157,7 +161,10 @@ record CatalogState(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> grants,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Loss> loss,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PassRegister> passes) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PassRegister> passes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> nodes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RunRegister> runs) {
     public Snapshot {
 
       // Snapshots of format version 1 do not have this field.
@@ -195,6 +202,8 @@ record CatalogState(
         Loss.NONE,
         new TreeMap<>(),
         PassRegister.EMPTY,
+        NodeRegister.EMPTY,
+        RunRegister.EMPTY,
         Sizes.NONE);
   }
 
@@ -206,6 +215,11 @@ record CatalogState(
   /** Identifies this state among all others (rule J3). */
   CatalogMark mark() {
     return new CatalogMark(history, revision);
+  }
+
+  Membership membership() {
+    return new Membership(
+        servers.values().stream().map(Server::record).toList(), nodes.list(), nodes.active());
   }
 
   List<Reservation> holders(String volume) {
@@ -265,6 +279,10 @@ record CatalogState(
           case CatalogChange.GrantDeposited _,
               CatalogChange.ScheduleWritten _,
               CatalogChange.ScheduleRemoved _,
+              CatalogChange.NodesChanged _,
+              CatalogChange.Activated _,
+              CatalogChange.RunRecorded _,
+              CatalogChange.RunForgotten _,
               CatalogChange.OfPasses _ ->
               sizes;
         };
@@ -282,6 +300,8 @@ record CatalogState(
         loss,
         schedulesAfter(change),
         change instanceof CatalogChange.OfPasses ofPasses ? passes.apply(ofPasses) : passes,
+        nodes.apply(change),
+        runs.apply(change, schedules.keySet()),
         newSizes);
   }
 
@@ -346,16 +366,17 @@ record CatalogState(
 
   Reply.CatalogRecords records() {
     return new Reply.CatalogRecords(
-        mark(),
-        group,
-        servers.values().stream().map(Server::record).toList(),
-        servers.values().stream()
-            .collect(Collectors.toMap(server -> server.record().name(), Server::version)),
-        protections.values().stream().map(Protection::signed).toList(),
-        reservations,
-        List.copyOf(schedules.values()),
-        allPaths(),
-        passes.revocations());
+            mark(),
+            group,
+            servers.values().stream().map(Server::record).toList(),
+            servers.values().stream()
+                .collect(Collectors.toMap(server -> server.record().name(), Server::version)),
+            protections.values().stream().map(Protection::signed).toList(),
+            reservations,
+            List.copyOf(schedules.values()),
+            allPaths(),
+            passes.revocations())
+        .withNodes(nodes.signed(), nodes.active());
   }
 
   private List<Signed> allPaths() {
@@ -375,7 +396,10 @@ record CatalogState(
         grants.values().stream().map(Granted::signed).toList(),
         Optional.of(loss).filter(some -> !some.equals(Loss.NONE)),
         List.copyOf(schedules.values()),
-        Optional.of(passes).filter(some -> !some.equals(PassRegister.EMPTY)));
+        Optional.of(passes).filter(some -> !some.equals(PassRegister.EMPTY)),
+        nodes.signed(),
+        nodes.active(),
+        Optional.of(runs).filter(some -> !some.equals(RunRegister.EMPTY)));
   }
 
   static CatalogState of(Snapshot snapshot, long revision) throws MalformedFrameException {
@@ -413,6 +437,8 @@ record CatalogState(
         snapshot.loss().orElse(Loss.NONE),
         schedules,
         snapshot.passes().orElse(PassRegister.EMPTY),
+        NodeRegister.of(snapshot.nodes(), snapshot.active()),
+        snapshot.runs().orElse(RunRegister.EMPTY),
         new Sizes(recordBytes, Sizes.of(snapshot.reservations())));
   }
 }

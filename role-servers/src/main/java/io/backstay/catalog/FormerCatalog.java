@@ -1,7 +1,10 @@
 package io.backstay.catalog;
 
+import io.backstay.model.ActiveHost;
 import io.backstay.model.History;
+import io.backstay.model.NodeList;
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
@@ -22,12 +25,8 @@ import org.slf4j.LoggerFactory;
  * the original catalog may still be running somewhere, for example during a rehearsal.
  */
 final class FormerCatalog {
-  /**
-   * The gap between a parent history's numbers and those of a new history. Issuing a number takes
-   * one catalog change, so the parent cannot have issued this many since the copy was made. Gids
-   * and epochs are therefore unique along a line of histories.
-   */
-  private static final long ABOVE_PARENT = 1L << 32;
+  /** The file next to the copy that holds the new history's list of nodes, if it needs one. */
+  static final String NODES = "nodes";
 
   private static final Logger LOG = LoggerFactory.getLogger(FormerCatalog.class);
 
@@ -39,6 +38,16 @@ final class FormerCatalog {
     Optional<CatalogCopy> copy = CatalogCopy.load(directory);
     if (copy.isEmpty()) return Optional.empty();
     Reply.CatalogRecords records = copy.get().records();
+    NodeRegister nodes;
+    try {
+      signer.verifyCatalog(records);
+      nodes = nodes(directory, records, signer);
+    } catch (RefusedException e) {
+      throw new IOException(
+          "cannot start the catalog from the copy in %s: %s"
+              .formatted(directory.description(), e.refusal()),
+          e);
+    }
     History history = records.mark().history().fork(records.mark().revision(), time.random());
     List<CatalogState.Server> servers =
         records.servers().stream()
@@ -49,10 +58,10 @@ final class FormerCatalog {
     List<Signed> protections = new ArrayList<>();
     for (Signed signed : records.protections()) {
       ProtectionRecord record = Cbor.volume(signed);
-      ProtectionRecord next = record.withVersion(record.version() + ABOVE_PARENT);
+      ProtectionRecord next = record.withVersion(record.version() + History.ABOVE_PARENT);
       protections.add(signer.sign(Cbor.write(next.in(history))));
     }
-    long above = records.mark().revision() + ABOVE_PARENT;
+    long above = records.mark().revision() + History.ABOVE_PARENT;
     LOG.warn(
         "the catalog has lost its files. Starting history {} from a copy dated {} ({}), which"
             + " contains {} volumes. Later changes are missing",
@@ -74,7 +83,30 @@ final class FormerCatalog {
                 List.of(),
                 Optional.of(new CatalogState.Loss(above, time.now())),
                 records.schedules(),
-                records.revocations().map(revoked -> new PassRegister(List.of(), revoked))),
+                records.revocations().map(revoked -> new PassRegister(List.of(), revoked)),
+                nodes.signed(),
+                nodes.active(),
+                Optional.empty()),
             above));
+  }
+
+  /** The new history has one node. Its generation fences every worker of the lost history. */
+  private static NodeRegister nodes(
+      Directory directory, Reply.CatalogRecords records, RecordSigner signer)
+      throws IOException, RefusedException {
+    Optional<Signed> signed = Optional.empty();
+    if (records.nodes().isPresent())
+      signed = Optional.of(Cbor.read(directory.read(NODES), Signed.class));
+    Optional<NodeList> list =
+        signed.isPresent() ? Optional.of(signer.verifyNodes(signed.get())) : Optional.empty();
+    Optional<ActiveHost> active =
+        records
+            .active()
+            .map(former ->
+                new ActiveHost(
+                    list.map(NodeList::authority).orElse(former.node()),
+                    former.generation() + History.ABOVE_PARENT,
+                    former.external()));
+    return new NodeRegister(signed, list, active);
   }
 }

@@ -3,11 +3,10 @@ package io.backstay.catalog;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
-import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Peer;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -28,32 +27,30 @@ final class LaterStates {
     }
   }
 
-  void requireNone(CatalogState state) throws RefusedException {
+  /** The reason to refuse all changes; empty if no server knows a later state. */
+  Optional<Refusal> find(CatalogState state) {
     CatalogMark own = state.mark();
     for (Map.Entry<String, CatalogMark> server : known.entrySet()) {
       CatalogMark mark = server.getValue();
       boolean isLater =
           mark.history().id().equals(own.history().id()) && mark.revision() > own.revision();
       if (isLater)
-        throw new RefusedException(
+        return Optional.of(
             Refusal.of(RefusalCode.OTHER_HISTORY, "the catalog was replaced by an older copy")
                 .attempted("modify the catalog")
                 .found(
                     "the catalog is at %s, but %s has already seen %s"
                         .formatted(own, server.getKey(), mark))
                 .next(
-                    "mount the correct catalog disk, or start the catalog from the newest"
-                        + " copy: backstay up --replace "
-                        + name(state)));
+                    state.membership().isReplicated()
+                        ? "start the catalog from the newest copy: backstay catalog recover"
+                        : "mount the correct catalog disk, or start the catalog from the newest copy: backstay up --replace "
+                            + state
+                                .membership()
+                                .first()
+                                .map(ServerRecord::name)
+                                .orElse("CATALOG")));
     }
-  }
-
-  private static String name(CatalogState state) {
-    return state.servers().values().stream()
-        .map(CatalogState.Server::record)
-        .filter(server -> server.role() == Role.CATALOG)
-        .map(ServerRecord::name)
-        .findFirst()
-        .orElse("CATALOG");
+    return Optional.empty();
   }
 }

@@ -242,7 +242,7 @@ final class RecordLog {
     }
   }
 
-  private static boolean isOlder(String name, long current) {
+  static boolean isOlder(String name, long current) {
     return Stream.of(Kind.values())
         .flatMap(kind -> kind.generation(name.replaceFirst("\\.tmp$", "")).stream())
         .anyMatch(number -> number < current);

@@ -49,6 +49,11 @@ final class ServerRules {
   }
 
   private static Optional<Refusal> refusal(CatalogState state, String server, Role role) {
+    if (state.nodes().lists(server))
+      return needed(
+          server,
+          "it is a node of the catalog",
+          "backstay catalog remove " + state.servers().get(server).record().node());
     List<String> volumes =
         state.protections().values().stream()
             .map(CatalogState.Protection::record)

@@ -62,7 +62,7 @@ public final class CertificateAuthority {
   private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
-  private static final String SIGNING_SUFFIX = "-signing";
+  static final String SIGNING_SUFFIX = "-signing";
 
   private final String group;
   private final X509Certificate certificate;
@@ -178,13 +178,18 @@ public final class CertificateAuthority {
     return issue(CertificateTemplate.ofTls(new Peer(group, name, role), key, names));
   }
 
+  /** Creates a signing certificate for a catalog node's key, which another host holds. */
+  public X509Certificate certifySigning(String name, PublicKey key) throws IOException {
+    return issue(CertificateTemplate.ofSigning(new Peer(group, name, Role.CATALOG), key));
+  }
+
   /**
    * Creates a new Ed25519 key and a signing certificate, valid for a year: {@code NAME-signing.crt}
    * and {@code NAME-signing.key} in the directory. A CATALOG key signs protection records; an
    * OPERATOR key signs grants.
    */
   public CertificateFiles issueSigning(String name, Role role, Path directory) throws IOException {
-    KeyPair pair = newKey("Ed25519");
+    KeyPair pair = signingKey();
     CertificateTemplate template =
         CertificateTemplate.ofSigning(new Peer(group, name, role), pair.getPublic());
     return write(CertificateFiles.named(name + SIGNING_SUFFIX, directory), template, pair);
@@ -369,7 +374,8 @@ public final class CertificateAuthority {
     return KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(encoded));
   }
 
-  private static KeyPair newKey(String algorithm) {
+  static KeyPair signingKey() {
+    String algorithm = "Ed25519";
     try {
       return KeyPairGenerator.getInstance(algorithm).generateKeyPair();
     } catch (GeneralSecurityException e) {

@@ -1,5 +1,6 @@
 package io.backstay.pki;
 
+import io.backstay.authority.Authority;
 import io.backstay.authority.Pem;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,6 +9,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.PublicKey;
+import java.util.function.Supplier;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentVerifierProviderBuilder;
@@ -27,20 +29,31 @@ public final class CertificateRequest {
    * NAME.key} and {@code NAME.csr} in the directory.
    */
   public static byte[] of(String server, Path directory) throws IOException {
+    return of(server, directory, CertificateAuthority::ecKey);
+  }
+
+  /** Like {@link #of(String, Path)}, for the signing key of a catalog node. */
+  public static byte[] ofSigning(String server, Path directory) throws IOException {
+    return of(
+        server + CertificateAuthority.SIGNING_SUFFIX, directory, CertificateAuthority::signingKey);
+  }
+
+  private static byte[] of(String server, Path directory, Supplier<KeyPair> keys)
+      throws IOException {
     Path request = directory.resolve(server + ".csr");
     Path key = CertificateFiles.named(server, directory).key();
     if (isOurs(request) && Files.exists(key)) return Files.readAllBytes(request);
-    KeyPair pair = CertificateAuthority.ecKey();
+    KeyPair pair = keys.get();
     byte[] made;
     try {
       made =
           new JcaPKCS10CertificationRequestBuilder(
                   CertificateTemplate.commonName(server), pair.getPublic())
               .build(
-                  new JcaContentSignerBuilder(CertificateTemplate.SIGNATURE_ALGORITHM)
+                  new JcaContentSignerBuilder(Authority.signatureAlgorithm(pair.getPublic()))
                       .build(pair.getPrivate()))
               .getEncoded();
-    } catch (OperatorCreationException e) {
+    } catch (OperatorCreationException | GeneralSecurityException e) {
       throw new IOException("could not create a certificate request: " + e, e);
     }
     Files.deleteIfExists(request); // the old request's key may have been lost

@@ -98,8 +98,10 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.DescribeWorker _,
           Command.ListVolumes _,
           Command.ReadCatalog _,
+          Command.DescribeNode _,
           Command.ListSchedules _ ->
           VIEWERS;
+      case Command.RaftCall _ -> EnumSet.of(Role.CATALOG);
       case Command.ListExports _,
           Command.ListGivenCommands _,
           Command.MayResume _,
@@ -130,6 +132,10 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.Reserve _,
           Command.Release _,
           Command.EndRun _,
+          Command.RecordRun _,
+          Command.CancelRun _,
+          Command.ForgetRun _,
+          Command.ListOpenRuns _,
           Command.LeaveCancel _,
           Command.FindGrant _,
           Command.WithdrawPaths _,
@@ -156,6 +162,11 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.Rejoin _,
           Command.PermitPaths _,
           Command.RemoveHost _,
+          Command.WriteServer _,
+          Command.RemoveServer _,
+          Command.ChangeNodes _,
+          Command.Activate _,
+          Command.OfferInvitation _,
           Command.RenewCertificate _,
           Command.AddGivenCommand _,
           Command.ChangeOperators _,
@@ -163,7 +174,6 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.ReadCopy _,
           Command.DepositGrant _ ->
           OPERATOR;
-      case Command.WriteServer _, Command.RemoveServer _ -> EnumSet.of(Role.OPERATOR, Role.CATALOG);
 
       // also allowed for other servers of the same volume
       case Command.ListPoints _ -> VIEWERS;

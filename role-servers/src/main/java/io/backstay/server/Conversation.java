@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,18 +45,20 @@ final class Conversation {
   private final Channel channel;
   private final RoleService service;
   private final ServerSelf self;
-  private final Optional<String> otherHistory;
+  private final HelloHandshake.Agreement agreed;
+  private final LongSupplier generation;
   private final MeterRegistry metrics;
   private final Time time;
 
   private Optional<Refusal> refused = Optional.empty();
 
   /**
-   * @param otherHistory the peer's history, if it differs from this server's
+   * @param generation supplies the newest generation of Temporal that this server knows
    */
   Conversation(
       Channel channel,
-      Optional<String> otherHistory,
+      HelloHandshake.Agreement agreed,
+      LongSupplier generation,
       RoleService service,
       ServerSelf self,
       MeterRegistry metrics,
@@ -63,7 +66,8 @@ final class Conversation {
     this.channel = channel;
     this.service = service;
     this.self = self;
-    this.otherHistory = otherHistory;
+    this.agreed = agreed;
+    this.generation = generation;
     this.metrics = metrics;
     this.time = time;
   }
@@ -119,6 +123,7 @@ final class Conversation {
    * only ask about the server itself (rule J3).
    */
   private void requireSameHistory(String attempted) throws RefusedException {
+    Optional<String> otherHistory = agreed.otherHistory();
     if (otherHistory.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(
@@ -127,6 +132,23 @@ final class Conversation {
             .attempted(attempted)
             .found("%s follows history %s".formatted(channel.peer().name(), otherHistory.get()))
             .next("run 'backstay doctor' to see which server has diverged and how to fix it"));
+  }
+
+  /**
+   * Keeps a Temporal server that has been replaced from starting or cancelling anything (rule C13).
+   * Checked for each command, because the connection may be older than the move.
+   */
+  private void requireGeneration(String attempted) throws RefusedException {
+    if (agreed.generation().isEmpty()) return;
+    long newest = generation.getAsLong();
+    if (agreed.generation().get() >= newest) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNREACHABLE, "this worker's Temporal server has been replaced")
+            .attempted(attempted)
+            .found(
+                "%s works for generation %d, but the group is in generation %d"
+                    .formatted(channel.peer().name(), agreed.generation().get(), newest))
+            .next("the worker switches to the new server by itself"));
   }
 
   private Reply reply(Command command) throws InterruptedException {
@@ -176,7 +198,12 @@ final class Conversation {
           CommandRights.requireRole(peer, command);
           yield self.hear(peer, sign, channel.remote());
         }
-        case Command.ReadCatalog read -> service.answer(peer, read);
+        case Command.OfferInvitation(String line) -> {
+          CommandRights.requireRole(peer, command);
+          self.offerInvitation(line);
+          yield new Reply.Done();
+        }
+        case Command.ReadCatalog _, Command.DescribeNode _ -> service.answer(peer, command);
         case Command.AskAboutPaths(List<Command> questions) -> {
           CommandRights.requireRole(peer, command);
           List<Reply> replies = new ArrayList<>();
@@ -185,6 +212,7 @@ final class Conversation {
         }
         case Command known -> {
           requireSameHistory(known.getClass().getSimpleName());
+          requireGeneration(known.getClass().getSimpleName());
           yield service.answer(peer, known);
         }
       };

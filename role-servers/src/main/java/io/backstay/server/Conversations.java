@@ -104,7 +104,7 @@ public final class Conversations implements AutoCloseable {
     try (channel) {
       HelloHandshake.Agreement agreement = hello.answer(channel);
       LOG.debug("{} ({}) is connected", who, agreement.software());
-      new Conversation(channel, agreement.otherHistory(), service, self, metrics, time).run();
+      new Conversation(channel, agreement, hello::generation, service, self, metrics, time).run();
     } catch (RefusedException e) {
       LOG.warn("{} was refused: {}: {}", who, e.refusal().message(), e.refusal().found());
     } catch (ChannelClosedException e) {

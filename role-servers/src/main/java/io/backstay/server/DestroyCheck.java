@@ -5,8 +5,6 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RequestingRun;
-import io.backstay.model.Role;
-import io.backstay.model.ServerRecord;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -93,14 +91,8 @@ public record DestroyCheck(Servers servers) {
    */
   static Reply ask(Servers servers, Command.ForCatalog question)
       throws RefusedException, IOException, InterruptedException {
-    String catalog =
-        servers.catalog().servers(Role.CATALOG).stream()
-            .map(ServerRecord::name)
-            .findFirst()
-            .orElseThrow(() ->
-                new UnreachableException(
-                    "this server does not know the catalog's address yet", null));
-    Reply reply = servers.call(catalog, question);
+    servers.catalog();
+    Reply reply = servers.call(Servers.CATALOG, question);
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     return reply;
   }

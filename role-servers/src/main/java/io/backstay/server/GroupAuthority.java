@@ -2,6 +2,7 @@ package io.backstay.server;
 
 import io.backstay.authority.Authority;
 import io.backstay.model.Grant;
+import io.backstay.model.NodeList;
 import io.backstay.model.Pass;
 import io.backstay.model.PathPermission;
 import io.backstay.model.ProtectionRecord;
@@ -12,7 +13,11 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.Signed;
 import io.backstay.seam.Time;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Checks signatures against the CA of the group (rules M3, K5).
@@ -25,6 +30,13 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
   @Override
   public ProtectionRecord check(Signed signed) throws RefusedException {
     return authority.verifyRecord(signed);
+  }
+
+  @Override
+  public void checkCatalog(
+      Reply.CatalogRecords records, Supplier<CatalogProof> expected, Optional<NodeList> known)
+      throws RefusedException {
+    authority.verifyCatalog(records, expected.get(), known);
   }
 
   @Override

@@ -46,6 +46,16 @@ public final class HelloHandshake {
       return true;
     }
 
+    /** The generation of the group's Temporal server (rule C13). */
+    default long generation() {
+      return 0;
+    }
+
+    /** For a worker, the generation that it works for. */
+    default Optional<Long> ownGeneration() {
+      return Optional.empty();
+    }
+
     /** The group's protocol version. Servers that do not support it are rejected (rule N12). */
     default int protocol() {
       return Protocol.VERSION_MIN;
@@ -90,7 +100,8 @@ public final class HelloHandshake {
         Math.max(own.versionMin(), known.protocol()),
         own.versionMax(),
         own.software(),
-        known.history());
+        known.history(),
+        known.ownGeneration());
   }
 
   /**
@@ -99,8 +110,10 @@ public final class HelloHandshake {
    * @param version the highest version that both sides support
    * @param software the peer's software
    * @param otherHistory the peer's history, if it differs from this side's
+   * @param generation the generation that the peer works for, if it is a worker
    */
-  public record Agreement(int version, String software, Optional<String> otherHistory) {}
+  public record Agreement(
+      int version, String software, Optional<String> otherHistory, Optional<Long> generation) {}
 
   /**
    * Sends Hello on an outgoing connection. Leaves the channel open, even on an exception.
@@ -133,7 +146,8 @@ public final class HelloHandshake {
       Message first = first(channel, deadline);
       if (!(first instanceof Hello theirs)) throw unexpected(channel, first);
       try {
-        if (isOther(theirs) || !known.hasMember(channel)) known.refresh();
+        boolean isAhead = theirs.generation().orElse(0L) > known.generation();
+        if (isOther(theirs) || isAhead || !known.hasMember(channel)) known.refresh();
         Agreement agreement = agree(channel, theirs);
         requireMember(channel);
         channel.send(Frame.of(own()));
@@ -179,7 +193,14 @@ public final class HelloHandshake {
               + " command-line client");
     }
     return new Agreement(
-        version, theirs.software(), isOther(theirs) ? theirs.history() : Optional.empty());
+        version,
+        theirs.software(),
+        isOther(theirs) ? theirs.history() : Optional.empty(),
+        theirs.generation());
+  }
+
+  long generation() {
+    return known.generation();
   }
 
   boolean isMember(Channel other) {

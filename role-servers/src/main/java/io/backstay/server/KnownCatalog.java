@@ -11,9 +11,10 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
@@ -44,7 +45,7 @@ final class KnownCatalog {
   private static final Duration COPY_AGE_MAX = Duration.ofMinutes(1);
 
   private final String group;
-  private final CatalogAddresses addresses;
+  private final CatalogLeader leader;
   private final LinePool lines;
   private final RecordCheck records;
   private final Directory directory;
@@ -53,7 +54,6 @@ final class KnownCatalog {
   private final Guard lock = new Guard();
   private volatile Optional<CatalogView> newest = Optional.empty();
 
-  private volatile Optional<String> name = Optional.empty();
   private Instant copied = Instant.MIN;
 
   /** The records behind {@link #newest}, and their lazily computed hash. Guarded by the lock. */
@@ -80,7 +80,7 @@ final class KnownCatalog {
       Time time)
       throws IOException {
     this.group = group;
-    this.addresses = new CatalogAddresses(address, dialer);
+    this.leader = new CatalogLeader(address, dialer, lines, this::membership, time);
     this.lines = lines;
     this.records = records;
     this.directory = directory;
@@ -101,17 +101,16 @@ final class KnownCatalog {
   }
 
   String address() {
-    return addresses.current();
+    return leader.address();
   }
 
   /** Records that the catalog connected from this host, so it may also be listening there. */
   void calledFrom(String host) {
-    addresses.calledFrom(host);
+    leader.calledFrom(host);
   }
 
-  /** Name of the catalog server. Empty until the first successful contact. */
-  Optional<String> name() {
-    return name;
+  Membership membership() {
+    return newest.map(CatalogView::membership).orElse(Membership.UNKNOWN);
   }
 
   /** Whether the last {@link #read} had to fall back on the local copy. */
@@ -136,6 +135,7 @@ final class KnownCatalog {
                 .attempted("follow history " + history)
                 .next("run 'backstay doctor' to check the current state, then retry if needed"));
       CatalogCopy copy = new CatalogCopy(time.now(), records);
+      requireProven(records, () -> CatalogProof.of(records));
       CatalogView view = verified(copy);
       leave.to(view);
       copy.store(directory);
@@ -180,18 +180,13 @@ final class KnownCatalog {
 
   Reply ask(Command command, Duration limit)
       throws RefusedException, UnreachableException, InterruptedException {
-    return lines.ask("the catalog at " + address(), this::open, command, limit);
-  }
-
-  private Channel open() throws RefusedException, UnreachableException, InterruptedException {
-    Channel channel = addresses.open(newest.map(CatalogView::servers).orElse(List.of()));
-    name = Optional.of(channel.peer().name());
-    return channel;
+    return leader.ask(command, limit);
   }
 
   private CatalogView taken(Reply reply) throws RefusedException, IOException {
     return switch (reply) {
       case Reply.CatalogRecords records -> {
+        requireProven(records, () -> CatalogProof.of(records));
         requireNewer(records.mark());
         CatalogCopy copy = new CatalogCopy(time.now(), records);
         CatalogView view = verified(copy);
@@ -200,6 +195,9 @@ final class KnownCatalog {
         yield view;
       }
       case Reply.SameVolumes(Reply.CatalogRecords rest) when held.isPresent() -> {
+        // Usually nothing has changed, and the signature has been checked before.
+        if (!rest.equals(held.get().withVolumes(List.of(), List.of())))
+          requireProven(rest, () -> CatalogProof.of(rest, hashOfVolumes.orElseThrow()));
         requireNewer(rest.mark());
         requireGroup(rest);
         CatalogCopy copy =
@@ -214,6 +212,11 @@ final class KnownCatalog {
       case Reply other ->
           throw new IOException("the catalog replied with a " + other.getClass().getSimpleName());
     };
+  }
+
+  private void requireProven(Reply.CatalogRecords given, Supplier<CatalogProof> expected)
+      throws RefusedException {
+    records.checkCatalog(given, expected, newest.flatMap(CatalogView::nodes));
   }
 
   private void requireNewer(CatalogMark offered) throws RefusedException {
@@ -257,7 +260,8 @@ final class KnownCatalog {
   }
 
   private static CatalogView view(
-      CatalogCopy copy, Map<String, ProtectionRecord> volumes, Map<String, Signed> signed) {
+      CatalogCopy copy, Map<String, ProtectionRecord> volumes, Map<String, Signed> signed)
+      throws IOException {
     Reply.CatalogRecords given = copy.records();
     return new CatalogView(
         given.mark(),
@@ -269,7 +273,9 @@ final class KnownCatalog {
         given.reservations(),
         given.paths(),
         given.revocations().orElse(Revocations.NONE),
-        false);
+        false,
+        given.membership().list(),
+        given.active());
   }
 
   private Optional<CatalogMark> known() {

@@ -50,6 +50,12 @@ public final class OperatorKeys implements Predicate<String> {
     return !lines.contains(REMOVED + key) && (lines.contains(ANY) || lines.contains(key));
   }
 
+  /** The number of listed operators, each of whom has two keys. At least 1. */
+  int count() {
+    return Math.max(
+        1, (int) lines().stream().filter(line -> line.matches("\\p{XDigit}+")).count() / 2);
+  }
+
   /** The keys of removed operators, each prefixed with an exclamation mark. */
   List<String> removed() {
     return lines().stream().filter(line -> line.startsWith(REMOVED)).toList();

@@ -3,7 +3,6 @@ package io.backstay.server;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
@@ -11,6 +10,7 @@ import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
@@ -58,6 +58,12 @@ public final class RemoteServers implements Servers, AutoCloseable {
   public Reply call(String server, Command command)
       throws UnreachableException, InterruptedException {
     try {
+      if (server.equals(CATALOG) || command instanceof Command.ForCatalog) {
+        Reply reply = catalog.ask(command, REPLY_LIMIT);
+        return LinePool.isLast(reply) && historyChanges()
+            ? catalog.ask(command, REPLY_LIMIT)
+            : reply;
+      }
       String address = addressOf(server);
       try {
         Reply reply = ask(server, address, command);
@@ -90,8 +96,14 @@ public final class RemoteServers implements Servers, AutoCloseable {
     return catalog.newest().map(view -> view.mark().history().id());
   }
 
-  List<ServerRecord> knownServers() {
-    return catalog.newest().map(CatalogView::servers).orElse(List.of());
+  /** Who does what, according to the newest known records. Makes no remote call. */
+  public Membership membership() {
+    return catalog.membership();
+  }
+
+  /** The newest known records. Makes no remote call. */
+  Optional<CatalogView> known() {
+    return catalog.newest();
   }
 
   /**
@@ -138,6 +150,16 @@ public final class RemoteServers implements Servers, AutoCloseable {
     return ask(server.name(), server.address(), command);
   }
 
+  /** Like {@link #call}, with a shorter timeout, and without consulting the catalog. */
+  public Reply ask(ServerRecord server, Command command, Duration limit)
+      throws RefusedException, UnreachableException, InterruptedException {
+    return lines.ask(
+        server.name() + " at " + server.address(),
+        () -> dialer.open(server.name(), server.address()),
+        command,
+        limit);
+  }
+
   private Reply ask(String server, String address, Command command)
       throws RefusedException, UnreachableException, InterruptedException {
     return lines.ask(
@@ -164,14 +186,17 @@ public final class RemoteServers implements Servers, AutoCloseable {
   }
 
   private Optional<String> addressIn(CatalogView view, String server) {
-    // For the catalog, use the configured address, not the address in the catalog's server list.
-    if (catalog.name().equals(Optional.of(server))) return Optional.of(catalog.address());
-    return view.server(server)
-        .map(record -> record.role() == Role.CATALOG ? catalog.address() : record.address());
+    // A single node is where it last answered, even if its record has another address.
+    boolean isOnlyNode =
+        view.membership().nodes().stream().map(ServerRecord::name).toList().equals(List.of(server));
+    return isOnlyNode
+        ? Optional.of(catalog.address())
+        : view.server(server).map(ServerRecord::address);
   }
 
   private Optional<String> newAddressOf(String server, String address) throws InterruptedException {
-    if (address.equals(catalog.address())) return Optional.empty();
+    if (membership().nodes().stream().anyMatch(node -> node.name().equals(server)))
+      return Optional.empty();
     try {
       return addressIn(catalog.read(), server).filter(found -> !found.equals(address));
     } catch (UnreachableException e) {

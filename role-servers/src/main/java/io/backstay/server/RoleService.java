@@ -4,11 +4,11 @@ import io.backstay.model.CatalogMark;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.ServerRecord;
 import io.backstay.seam.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolFacts;
@@ -59,8 +59,18 @@ public interface RoleService {
     return Optional.empty();
   }
 
-  /** The servers in the catalog. Empty for all roles except the catalog itself. */
-  default Optional<List<ServerRecord>> catalogServers() {
+  /** The membership in the catalog's state. Empty like {@link #catalogMark}. */
+  default Optional<Membership> membership() {
+    return Optional.empty();
+  }
+
+  /** Whether this is one of several catalog nodes, so that its own state may be behind. */
+  default boolean isReplica() {
+    return false;
+  }
+
+  /** A signed copy of the newest state in a catalog node's own files. Empty for all other roles. */
+  default Optional<CatalogCopy> ownCopy() throws IOException {
     return Optional.empty();
   }
 

@@ -2,6 +2,7 @@ package io.backstay.server;
 
 import io.backstay.authority.Authority;
 import io.backstay.authority.PeerUri;
+import io.backstay.authority.Pem;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
@@ -16,9 +17,12 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.Time;
 import io.backstay.space.DiskUse;
 import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Crashes;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Protocol;
@@ -35,6 +39,7 @@ import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -72,6 +77,9 @@ public final class ServerProcess implements AutoCloseable {
 
   private static final Duration CATALOG_EVERY = Duration.ofSeconds(10);
 
+  /** With several nodes, nodes and workers must notice quickly that Temporal has moved. */
+  private static final Duration REPLICATED_EVERY = Duration.ofSeconds(2);
+
   /** The catalog's member list is local, so the catalog can check it often. */
   private static final Duration CATALOG_ITSELF_EVERY = Duration.ofSeconds(1);
 
@@ -80,6 +88,15 @@ public final class ServerProcess implements AutoCloseable {
    * deployment/temporal/roster.go (rule N4).
    */
   public static final String TEMPORAL_MEMBERS = "temporal-members";
+
+  /**
+   * A file in a catalog node's directory with the {@link ActiveHost} in JSON. The supervisor starts
+   * and stops Temporal accordingly (rule C12).
+   */
+  public static final String ACTIVE_HOST = "active-host";
+
+  /** A file in a server's directory with an invitation for the supervisor (rule C7). */
+  public static final String INVITATION = "invitation";
 
   /** The newest recovery kit of the group, in the directory of a server (rule N5). */
   public static final String KIT_FILE = "recovery.kit";
@@ -110,7 +127,9 @@ public final class ServerProcess implements AutoCloseable {
   private volatile Optional<RoleService> service = Optional.empty();
 
   /** Used only by the thread that polls the catalog. */
-  private String toldTemporal = "";
+  private final Map<String, String> published = new HashMap<>();
+
+  private volatile Optional<Long> generation = Optional.empty();
 
   private volatile GivenCommands commands = GivenCommands.NONE;
   private volatile Supplier<List<Crashes>> crashes = List::of;
@@ -253,6 +272,21 @@ public final class ServerProcess implements AutoCloseable {
     return servers;
   }
 
+  /** Like {@link #authority}, but also refuses new records from removed catalog nodes. */
+  public RecordCheck records() {
+    return new CurrentSigners(authority, servers::known);
+  }
+
+  /** Makes a worker name its generation of Temporal in each Hello (rule C13). */
+  public void workFor(long itsGeneration) {
+    generation = Optional.of(itsGeneration);
+  }
+
+  /** The number of operators that this server accepts. */
+  public int operatorCount() {
+    return operators.count();
+  }
+
   public MeterRegistry metrics() {
     return metrics.registry();
   }
@@ -308,11 +342,12 @@ public final class ServerProcess implements AutoCloseable {
    * the catalog (rule N4).
    */
   private void followCatalog(Conversations taking) {
-    Duration every = config.role() == Role.CATALOG ? CATALOG_ITSELF_EVERY : CATALOG_EVERY;
+
     try {
-      while (!stopped.await(every.toSeconds(), TimeUnit.SECONDS) && phase.get() == Phase.SERVING) {
+      while (!stopped.await(followEvery().toSeconds(), TimeUnit.SECONDS)
+          && phase.get() == Phase.SERVING) {
         try {
-          if (config.role() != Role.CATALOG) servers.catalog();
+          if (keepsCopy()) servers.catalog();
         } catch (UnreachableException e) {
           LOG.debug("the catalog cannot be reached: {}", e.getMessage());
         }
@@ -322,6 +357,27 @@ public final class ServerProcess implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  private Duration followEvery() {
+    if (!keepsCopy()) return CATALOG_ITSELF_EVERY;
+    boolean isUrgent =
+        config.role() == Role.CATALOG
+            || config.role() == Role.WORKER && membership().isReplicated();
+    return isUrgent ? REPLICATED_EVERY : CATALOG_EVERY;
+  }
+
+  /** Only a single catalog node needs no copy. One of several may be behind, or empty. */
+  private boolean keepsCopy() {
+    return config.role() != Role.CATALOG || service.filter(RoleService::isReplica).isPresent();
+  }
+
+  /** Who does what, from this node's own state or from the copy, whichever is newer. */
+  public Membership membership() {
+    return catalogMark()
+        .flatMap(_ -> service)
+        .flatMap(RoleService::membership)
+        .orElseGet(servers::membership);
   }
 
   /**
@@ -378,23 +434,34 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   private List<ServerRecord> group() {
-    return service.flatMap(RoleService::catalogServers).orElseGet(servers::knownServers);
+    return membership().servers();
   }
 
   private void tellTemporal() {
-    Members members = new Members(group(), operators);
+    Membership group = membership();
+    Members members = new Members(group.servers(), operators);
     if (!members.isComplete()) return;
-    String next =
-        Stream.concat(members.workers(), operators.removed().stream())
-            .sorted()
-            .collect(Collectors.joining("\n"));
-    if (next.equals(toldTemporal)) return;
+    // The Temporal server of a removed node has an operator's certificate.
+    Stream<String> retired =
+        group.list().stream().flatMap(list -> list.retiredKeys().stream()).map("!"::concat);
     try {
-      directory.publish(TEMPORAL_MEMBERS, next.getBytes(StandardCharsets.US_ASCII));
-      toldTemporal = next;
+      publish(
+          TEMPORAL_MEMBERS,
+          Stream.of(members.workers(), operators.removed().stream(), retired)
+              .flatMap(lines -> lines)
+              .sorted()
+              .collect(Collectors.joining("\n")));
+      if (group.active().isPresent())
+        publish(ACTIVE_HOST, Cbor.json().writeValueAsString(group.active().get()));
     } catch (IOException e) {
-      LOG.warn("could not update Temporal's list of group members: {}", e.getMessage());
+      LOG.warn("could not update the files for Temporal: {}", e.getMessage());
     }
+  }
+
+  private void publish(String file, String content) throws IOException {
+    if (content.equals(published.get(file))) return;
+    directory.publish(file, content.getBytes(StandardCharsets.UTF_8));
+    published.put(file, content);
   }
 
   /** Reports readiness for a process that accepts no connections, such as a worker. */
@@ -426,8 +493,12 @@ public final class ServerProcess implements AutoCloseable {
     return service.flatMap(RoleService::poolRoot);
   }
 
+  /** A catalog node's own state, unless its copy is at least as new. */
   private Optional<CatalogMark> catalogMark() {
-    return service.flatMap(RoleService::catalogMark);
+    Optional<CatalogView> copy = servers.known().filter(_ -> keepsCopy());
+    return service
+        .flatMap(RoleService::catalogMark)
+        .filter(own -> copy.isEmpty() || own.revision() > copy.get().mark().revision());
   }
 
   private final class FromCatalog implements HelloHandshake.KnownGroup {
@@ -445,12 +516,23 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
+    public long generation() {
+      return membership().generation();
+    }
+
+    @Override
+    public Optional<Long> ownGeneration() {
+      return generation;
+    }
+
+    @Override
     public int protocol() {
       return Protocol.inUse(group());
     }
 
     @Override
     public void refresh() throws InterruptedException {
+      // A node would have to wait for other nodes, which may be waiting for this Hello.
       if (config.role() == Role.CATALOG) return;
       try {
         servers.catalog();
@@ -474,8 +556,21 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public void renew(byte[] certificate) throws RefusedException, IOException {
+      Path own = Path.of(config.certificateFile());
+      // A node also looks after the certificate of the Temporal server on its host.
+      boolean isOfTemporal =
+          config.role() == Role.CATALOG
+              && !PeerUri.key(Pem.certificate(certificate, "the renewed certificate"))
+                  .equals(PeerUri.key(network.certificate()));
       CertificateFiles.renew(
-          Path.of(config.certificateFile()), Path.of(config.caFile()), certificate);
+          isOfTemporal ? own.resolveSibling(Peer.TEMPORAL + ".crt") : own,
+          Path.of(config.caFile()),
+          certificate);
+    }
+
+    @Override
+    public void offerInvitation(String line) throws IOException {
+      directory.publish(INVITATION, line.getBytes(StandardCharsets.UTF_8));
     }
 
     @Override
@@ -485,7 +580,8 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public byte[] copyOfCatalog() throws IOException {
-      return directory.read(CatalogCopy.FILE);
+      Optional<CatalogCopy> own = role.ownCopy();
+      return own.isPresent() ? own.get().encode() : directory.read(CatalogCopy.FILE);
     }
 
     @Override

@@ -43,6 +43,11 @@ public interface ServerSelf {
     throw new RefusedException(RefusalCode.UNSUPPORTED, "this server has no list of operators");
   }
 
+  /** Stores an invitation for this host's supervisor (rule C7). */
+  default void offerInvitation(String line) throws RefusedException, IOException {
+    throw new RefusedException(RefusalCode.UNSUPPORTED, "this server has no supervisor");
+  }
+
   /** The commands that users ran (rule N7). */
   default GivenCommands givenCommands() {
     return GivenCommands.NONE;

@@ -105,7 +105,7 @@ class CatalogPowerLossTest {
         }
       });
       try {
-        CatalogStore store = open();
+        FileStore store = open();
         for (int i = 0; i < count; i++) tell(store);
       } catch (ProcessDiedError | IOException expected) {
         // The intended crash, or a start that could not write.
@@ -125,14 +125,14 @@ class CatalogPowerLossTest {
       }
     }
 
-    private CatalogStore open() throws IOException {
-      CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
+    private FileStore open() throws IOException {
+      FileStore store = Catalogs.open(disk.directory("/catalog"), "g", LOG_BYTES_MAX);
       assertThat(store.state()).as("seed %d", seed).isIn(possible);
       settle(store.state());
       return store;
     }
 
-    private void tell(CatalogStore store) {
+    private void tell(FileStore store) {
       Command.ForCatalog command = commands.next(store.state());
       possible.add(decide(store.state(), command).next());
       try {

@@ -35,7 +35,7 @@ class CatalogStoreTest {
 
   @Test
   void acknowledgedChangesSurviveARestart() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     fill(store, 10);
     CatalogState before = store.state();
     disk.processDeath();
@@ -59,7 +59,7 @@ class CatalogStoreTest {
 
   @Test
   void aLogThatHasGrownIsReplacedByASnapshotAndLosesNothing() throws IOException {
-    CatalogStore store = open(500);
+    FileStore store = open(500);
     fill(store, 50);
     assertThat(store.logBytes()).isLessThan(1000);
     List<String> names = directory().list();
@@ -72,7 +72,7 @@ class CatalogStoreTest {
   /** Rule K2: epochs never decrease, also after compaction and removal of the volume. */
   @Test
   void epochsKeepIncreasingAfterCompactionRemovalAndRestart() throws IOException {
-    CatalogStore store = open(1); // each change causes a compaction
+    FileStore store = open(1); // each change causes a compaction
     tell(store, reserve("vol0", ADD_VOLUME, "r1"));
     tell(store, new Command.WriteProtection(1, record("vol0", 1)));
     tell(store, new Command.RemoveProtection(1, "vol0"));
@@ -86,7 +86,7 @@ class CatalogStoreTest {
 
   @Test
   void aCommandWhoseSyncFailedGetsAnErrorAndTheNextIsDurable() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     fill(store, 3);
     disk.failNextFlush(LOG);
     assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
@@ -102,7 +102,7 @@ class CatalogStoreTest {
 
   @Test
   void readersSeeOnlyDurableChanges() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     disk.failNextFlush(LOG);
     disk.failWrites("/catalog/log-0000000002", 0, NEVER);
     assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
@@ -116,7 +116,7 @@ class CatalogStoreTest {
 
   @Test
   void aFullDiskBlocksChangesUntilSpaceIsFreedButNeverReads() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     tell(store, new Command.WriteServer(server("a0", 1), 0));
     disk.capacity(1);
     assertThatThrownBy(() -> tell(store, new Command.WriteServer(server("a1", 1), 0)))
@@ -141,7 +141,7 @@ class CatalogStoreTest {
     try (AppendFile file = other.append("file")) {
       file.allocate(other.usableBytes());
     }
-    CatalogStore store = Catalogs.open(reserved.child("catalog"), "g", 10_000);
+    FileStore store = Catalogs.open(reserved.child("catalog"), "g", 10_000);
     fill(store, 200);
     assertThat(other.usableBytes()).isLessThan(1 << 20);
     CatalogState before = store.state();
@@ -152,7 +152,7 @@ class CatalogStoreTest {
 
   @Test
   void nothingIsWrittenAfterTheCatalogWasClosed() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     store.close();
     assertThatThrownBy(() -> tell(store, reserve("vol0", ADD_VOLUME, "r1")))
         .hasMessageContaining("shutting down");
@@ -163,7 +163,7 @@ class CatalogStoreTest {
 
   @Test
   void aTornTailIsTruncated() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
     long length = store.logBytes();
@@ -175,7 +175,7 @@ class CatalogStoreTest {
 
   @Test
   void damageAnywhereElsePreventsStartupAndChangesNothing() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
     disk.processDeath();
@@ -190,7 +190,7 @@ class CatalogStoreTest {
 
   @Test
   void aSnapshotThatIsLostOrDamagedIsReplacedByTheSecondOne() throws IOException {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     fill(store, 5);
     CatalogState before = store.state();
     disk.processDeath();
@@ -247,7 +247,7 @@ class CatalogStoreTest {
   @Test
   @Timeout(60)
   void changesThatArriveDuringASyncAreWrittenTogether() throws Exception {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     CountDownLatch syncing = new CountDownLatch(1);
     CountDownLatch resume = new CountDownLatch(1);
     AtomicInteger syncs = new AtomicInteger();
@@ -270,7 +270,7 @@ class CatalogStoreTest {
   @Test
   @Timeout(60)
   void writersWaitWhenTooManyChangesArePending() throws Exception {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     CountDownLatch syncing = new CountDownLatch(1);
     CountDownLatch resume = new CountDownLatch(1);
     disk.beforeEachOperation(operation -> {
@@ -281,10 +281,10 @@ class CatalogStoreTest {
     List<Thread> writers = new ArrayList<>();
     writers.add(writer(store, 0));
     syncing.await();
-    int more = CatalogStore.PENDING_MAX + 40;
+    int more = FileStore.PENDING_MAX + 40;
     for (int i = 1; i <= more; i++) writers.add(writer(store, i));
-    while (store.state().revision() <= CatalogStore.PENDING_MAX) Thread.sleep(0); // as above
-    assertThat(store.state().revision()).isEqualTo(CatalogStore.PENDING_MAX + 1);
+    while (store.state().revision() <= FileStore.PENDING_MAX) Thread.sleep(0); // as above
+    assertThat(store.state().revision()).isEqualTo(FileStore.PENDING_MAX + 1);
     resume.countDown();
     for (Thread writer : writers) writer.join();
     assertThat(store.state().reservations()).hasSize(1 + more);
@@ -292,7 +292,7 @@ class CatalogStoreTest {
     assertThat(open(NEVER).state()).isEqualTo(store.state());
   }
 
-  private static Thread writer(CatalogStore store, int i) {
+  private static Thread writer(FileStore store, int i) {
     return Time.system()
         .fork(
             "writer " + i,
@@ -316,7 +316,7 @@ class CatalogStoreTest {
   @Test
   @Timeout(60)
   void aSecondReservationIsRefusedEvenBeforeTheFirstIsDurable() throws Exception {
-    CatalogStore store = open(NEVER);
+    FileStore store = open(NEVER);
     List<Reply> replies = new ArrayList<>();
     CountDownLatch syncing = new CountDownLatch(1);
     CountDownLatch resume = new CountDownLatch(1);
@@ -347,7 +347,7 @@ class CatalogStoreTest {
 
   // ----
 
-  private CatalogStore open(long logBytesMax) throws IOException {
+  private FileStore open(long logBytesMax) throws IOException {
     return Catalogs.open(directory(), "g", logBytesMax);
   }
 
@@ -370,13 +370,13 @@ class CatalogStoreTest {
     return LogFile.ENTRY_HEADER_BYTES + log.entries().getLast().body().length;
   }
 
-  private static void fill(CatalogStore store, int commands) throws IOException {
+  private static void fill(FileStore store, int commands) throws IOException {
     for (int i = 0; i < commands; i++) {
       tell(store, new Command.WriteServer(server("a" + i % 3, i), i / 3));
     }
   }
 
-  private static Reply tell(CatalogStore store, Command.ForCatalog command) throws IOException {
+  private static Reply tell(FileStore store, Command.ForCatalog command) throws IOException {
     return store.answer(state -> decide(state, command));
   }
 }

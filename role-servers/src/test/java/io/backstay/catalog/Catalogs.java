@@ -40,9 +40,8 @@ final class Catalogs {
   private Catalogs() {}
 
   /** Opens a store for a new group. */
-  static CatalogStore open(Directory directory, String group, long logBytesMax) throws IOException {
-    return CatalogStore.open(
-        directory, group, logBytesMax, () -> CatalogState.empty(group, HISTORY));
+  static FileStore open(Directory directory, String group, long logBytesMax) throws IOException {
+    return FileStore.open(directory, group, logBytesMax, () -> CatalogState.empty(group, HISTORY));
   }
 
   static Command.Reserve reserve(String volume, OperationKind operation, String run) {

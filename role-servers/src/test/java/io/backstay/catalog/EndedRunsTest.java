@@ -229,7 +229,7 @@ class EndedRunsTest {
   void finishedRunsStayFinishedAfterACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
-      CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      FileStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
       store.answer(state -> decide(state, new Command.EndRun("r1")));
       disk.processDeath();
       store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);

@@ -24,7 +24,7 @@ class FormerCatalogTest {
   private final Directory directory = new MemoryDisk().directory("/catalog");
 
   private CatalogState begun() throws Exception {
-    return CatalogStore.open(
+    return FileStore.open(
             directory,
             "g",
             Long.MAX_VALUE,

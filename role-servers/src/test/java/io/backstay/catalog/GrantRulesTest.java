@@ -93,7 +93,7 @@ class GrantRulesTest {
         UNSIGNED.sign(Cbor.write(new PathPermission("g", "vol0", List.of("n0:/dev/vol0"))));
     var permit = new Command.PermitPaths(paths);
     MemoryDisk disk = new MemoryDisk();
-    CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", 1);
+    FileStore store = Catalogs.open(disk.directory("/catalog"), "g", 1);
     store.answer(state -> decide(state, permit));
     store.answer(state -> decide(state, permit));
     disk.processDeath();
@@ -124,7 +124,7 @@ class GrantRulesTest {
   void grantsSurviveACatalogRestart() throws Exception {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
-      CatalogStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
+      FileStore store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);
       store.answer(state -> decide(state, new Command.DepositGrant(grant("r1", NOON))));
       disk.processDeath();
       store = Catalogs.open(disk.directory("/catalog"), "g", logBytesMax);

@@ -27,7 +27,7 @@ class OldCatalogTest {
   private static final long LOG_BYTES_MAX = 64 << 10;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private CatalogStore store;
+  private FileStore store;
   private Instant now = NOON;
 
   @Test
@@ -86,7 +86,7 @@ class OldCatalogTest {
     }
     CatalogState before = store.state();
     disk.powerLoss(new Random(1));
-    assertThat(CatalogStore.read(directory(), "g")).contains(before);
+    assertThat(FileStore.read(directory(), "g")).contains(before);
     assertThat(before.reservations()).isEmpty();
     assertThat(before.ended()).hasSize(CatalogState.ENDED_KEPT_MIN);
     long bytes = 0;

@@ -2,6 +2,7 @@ package io.backstay.authority;
 
 import io.backstay.model.Grant;
 import io.backstay.model.Names;
+import io.backstay.model.NodeList;
 import io.backstay.model.OperatorList;
 import io.backstay.model.Pass;
 import io.backstay.model.PathPermission;
@@ -12,9 +13,11 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.Signed;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,6 +34,7 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Date;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 
@@ -151,6 +155,64 @@ public final class Authority {
    */
   public Pass verifyPass(Signed signed) throws RefusedException {
     return content(signed, verify(signed, Role.OPERATOR), Pass.class);
+  }
+
+  /**
+   * Returns the list, if one of the current operators signed it.
+   *
+   * @throws RefusedException not-authorised, wrong-group
+   */
+  public NodeList verifyNodes(Signed signed) throws RefusedException {
+    NodeList list = content(signed, verify(signed, Role.OPERATOR), NodeList.class);
+    if (list.group().equals(group)) return list;
+    throw wrongGroup("a list of nodes for group " + list.group());
+  }
+
+  /**
+   * The newer of a trusted list of nodes and an offered one.
+   *
+   * @throws RefusedException not-authorised, wrong-group
+   */
+  public Optional<NodeList> newerNodes(Optional<NodeList> known, Optional<Signed> offered)
+      throws RefusedException {
+    if (offered.isEmpty()) return known;
+    // The operator who signed the group's list may have been removed before this server joined.
+    if (known.isEmpty()) return Optional.of(withOperators(_ -> true).verifyNodes(offered.get()));
+    long version =
+        content(offered.get(), offered.get().content().toArray(), NodeList.class).version();
+    return version > known.get().version() ? Optional.of(verifyNodes(offered.get())) : known;
+  }
+
+  /**
+   * Checks that a node of the catalog has signed exactly these records (rule C4).
+   *
+   * @param expected the proof that matches the records
+   * @param known the newest list of nodes that the caller trusts
+   * @throws RefusedException not-authorised, wrong-group
+   */
+  public void verifyCatalog(
+      Reply.CatalogRecords records, CatalogProof expected, Optional<NodeList> known)
+      throws RefusedException {
+    if (records.proof().isEmpty())
+      throw refused("the copy of the catalog is not signed", records.mark().toString(), "");
+    Signed proof = records.proof().get();
+    if (!content(proof, verify(proof, Role.CATALOG), CatalogProof.class).equals(expected))
+      throw refused(
+          "the copy of the catalog does not match its signature", records.mark().toString(), "");
+    Optional<NodeList> list = newerNodes(known, records.nodes());
+    if (list.isEmpty()) return;
+    String key = keyOf(proof);
+    if (list.get().nodes().stream().noneMatch(node -> node.signingKey().equals(key)))
+      throw refused(
+          "the copy of the catalog was not signed by one of its nodes",
+          "a signature by %s; the nodes are %s"
+              .formatted(signer(certificate(proof)).name(), String.join(", ", list.get().names())),
+          "");
+  }
+
+  /** The signer's key, in the format of {@link PeerUri#key}. Does not check the signature. */
+  public static String keyOf(Signed signed) throws RefusedException {
+    return PeerUri.key(certificate(signed));
   }
 
   /** Decodes the permission without verifying it, to decide whether to check its signature. */

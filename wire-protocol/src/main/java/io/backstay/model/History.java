@@ -16,6 +16,13 @@ import java.util.regex.Pattern;
  * @param forks this history's ancestors, parent first
  */
 public record History(String id, List<Fork> forks) {
+  /**
+   * The gap between a parent history's numbers and those of a new history. Issuing a number takes
+   * one catalog change, so the parent cannot have issued this many since the copy was made. Gids
+   * and epochs are therefore unique along a line of histories.
+   */
+  public static final long ABOVE_PARENT = 1L << 32;
+
   private static final Pattern ID = Pattern.compile("[0-9a-f]{8}");
 
   /** Maximum number of ancestors. Copies from older histories are quarantined, not overwritten. */

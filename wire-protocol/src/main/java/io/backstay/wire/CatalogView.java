@@ -1,6 +1,8 @@
 package io.backstay.wire;
 
+import io.backstay.model.ActiveHost;
 import io.backstay.model.CatalogMark;
+import io.backstay.model.NodeList;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -24,6 +26,8 @@ import java.util.Optional;
  * @param paths the signed path permissions of the volumes (rule U2)
  * @param revocations the console passes that were ended early (rule W2)
  * @param isCopy true if the catalog did not respond and these are its last known records
+ * @param nodes see {@link Membership}
+ * @param active see {@link Membership}
  */
 public record CatalogView(
     CatalogMark mark,
@@ -35,7 +39,9 @@ public record CatalogView(
     List<Reservation> reservations,
     List<Signed> paths,
     Revocations revocations,
-    boolean isCopy) {
+    boolean isCopy,
+    Optional<NodeList> nodes,
+    Optional<ActiveHost> active) {
   /**
    * Maximum number of volumes in one group. Every message and workflow history that grows with the
    * number of volumes is sized for this many (rule G9).
@@ -50,10 +56,52 @@ public record CatalogView(
     reservations = List.copyOf(reservations);
   }
 
+  /** For a group that has never had a second node. */
+  public CatalogView(
+      CatalogMark mark,
+      String group,
+      Instant confirmed,
+      List<ServerRecord> servers,
+      Map<String, ProtectionRecord> volumes,
+      Map<String, Signed> signed,
+      List<Reservation> reservations,
+      List<Signed> paths,
+      Revocations revocations,
+      boolean isCopy) {
+    this(
+        mark,
+        group,
+        confirmed,
+        servers,
+        volumes,
+        signed,
+        reservations,
+        paths,
+        revocations,
+        isCopy,
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  public Membership membership() {
+    return new Membership(servers, nodes, active);
+  }
+
   /** These records, marked as a copy because the catalog is unreachable. */
   public CatalogView asCopy() {
     return new CatalogView(
-        mark, group, confirmed, servers, volumes, signed, reservations, paths, revocations, true);
+        mark,
+        group,
+        confirmed,
+        servers,
+        volumes,
+        signed,
+        reservations,
+        paths,
+        revocations,
+        true,
+        nodes,
+        active);
   }
 
   /**

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectWriter;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.cfg.MapperBuilder;
 import com.fasterxml.jackson.databind.json.JsonMapper;
@@ -13,6 +14,7 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import io.backstay.model.NodeList;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
@@ -116,6 +118,11 @@ public final class Cbor {
     return read(signed.content().toArray(), ProtectionRecord.class);
   }
 
+  /** Decodes a signed list of nodes. Like {@link #volume}, does not check the signature. */
+  public static NodeList nodes(Signed signed) throws MalformedFrameException {
+    return read(signed.content().toArray(), NodeList.class);
+  }
+
   private static String reason(Exception e) {
     return e instanceof JsonMappingException mapping
         ? mapping.getOriginalMessage()
@@ -129,9 +136,18 @@ public final class Cbor {
 
   /** The hex SHA-256 of a value's CBOR encoding. Equal inputs have equal hashes (rule K3). */
   public static String hash(Object value) {
+    return hash(CBOR.writer(), value);
+  }
+
+  /** Like {@link #hash(Object)}, but independent of the order in which maps list their entries. */
+  public static String sortedHash(Object value) {
+    return hash(CBOR.writer(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS), value);
+  }
+
+  private static String hash(ObjectWriter writer, Object value) {
     try {
       MessageDigest digest = MessageDigest.getInstance("SHA-256");
-      CBOR.writeValue(new DigestOutputStream(OutputStream.nullOutputStream(), digest), value);
+      writer.writeValue(new DigestOutputStream(OutputStream.nullOutputStream(), digest), value);
       return HexFormat.of().formatHex(digest.digest());
     } catch (IOException e) {
       throw new IllegalArgumentException("no CBOR for a " + value.getClass().getSimpleName(), e);

@@ -1,10 +1,12 @@
 package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.Names;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Pass;
 import io.backstay.model.Point;
@@ -686,7 +688,53 @@ public sealed interface Command {
 
   // ---- catalog
 
-  /** Commands to the catalog (rule K1). */
+  /** Commands to one particular node of the catalog, whether or not it leads. */
+  sealed interface ForNode extends Command {}
+
+  /**
+   * Answered by {@link NodeFacts}.
+   *
+   * @param details whether to include {@link NodeFacts.Details}, which takes a pass over the state
+   */
+  record DescribeNode(boolean details) implements ForNode {}
+
+  /**
+   * One of Raft's calls between nodes (rule C5). Answered by {@link Reply.RaftAnswer}.
+   *
+   * @param request the request of Apache Ratis, in Protocol Buffers format
+   */
+  record RaftCall(Kind kind, Bytes request) implements ForNode {
+    /** The calls of the Raft protocol. */
+    public enum Kind {
+      REQUEST_VOTE,
+      APPEND_ENTRIES,
+      INSTALL_SNAPSHOT,
+      START_ELECTION
+    }
+
+    public RaftCall {
+      Objects.requireNonNull(kind, "kind");
+      Objects.requireNonNull(request, "request");
+    }
+  }
+
+  /**
+   * Hand an invitation to the supervisor of this server's host, which then joins with it. This is
+   * how a host gets a catalog node (rule C7). Answered by {@link Reply.Done}.
+   */
+  record OfferInvitation(String line) implements Command {
+    public OfferInvitation {
+      Objects.requireNonNull(line, "line");
+    }
+
+    /** Omits the secret. */
+    @Override
+    public String toString() {
+      return "OfferInvitation";
+    }
+  }
+
+  /** Commands to the catalog (rule K1). Only the leader answers them. */
   sealed interface ForCatalog extends Command {}
 
   /**
@@ -731,6 +779,50 @@ public sealed interface Command {
    * servers is still needed. Answered by {@link Reply.Done}.
    */
   record RemoveHost(String host) implements ForCatalog {}
+
+  /**
+   * Replace the list of nodes (rule C7). Refused unless the list's version is the stored one plus
+   * 1. The leader then adapts the Raft configuration. Answered by {@link Reply.Done}.
+   *
+   * @param nodes a {@link io.backstay.model.NodeList}, signed by an operator
+   */
+  record ChangeNodes(Signed nodes) implements ForCatalog {
+    public ChangeNodes {
+      Objects.requireNonNull(nodes, "nodes");
+    }
+  }
+
+  /**
+   * Name the active host (rule C12). Refused unless the generation is the stored one plus 1, or 0
+   * if none is stored. Answered by {@link Reply.Done}.
+   */
+  record Activate(ActiveHost active) implements ForCatalog {
+    public Activate {
+      Objects.requireNonNull(active, "active");
+    }
+  }
+
+  /**
+   * Store an open run (rule C1). If it is already stored, only a first plan or a cancellation is
+   * added. Answered by {@link Reply.Done}.
+   */
+  record RecordRun(OpenRun run) implements ForCatalog {
+    public RecordRun {
+      Objects.requireNonNull(run, "run");
+    }
+  }
+
+  /**
+   * Mark the open run with this id as cancelled. Answered by {@link Reply.OpenRuns} with that run,
+   * or with none if the catalog has no such run.
+   */
+  record CancelRun(String workflowId) implements ForCatalog {}
+
+  /** Remove a run that has ended. Idempotent. Answered by {@link Reply.Done}. */
+  record ForgetRun(String originalRunId) implements ForCatalog {}
+
+  /** Answered by {@link Reply.OpenRuns}. */
+  record ListOpenRuns() implements ForCatalog {}
 
   /** List all schedules by name (rule S1). Answered by {@link Reply.Schedules}. */
   record ListSchedules() implements ForCatalog {}

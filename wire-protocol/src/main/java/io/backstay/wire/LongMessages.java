@@ -24,6 +24,7 @@ public final class LongMessages {
       case Command.ReadCatalog _,
           Command.ReadCopy _,
           Command.ListPasses _,
+          Command.ListOpenRuns _,
           Command.OutlinePoints _,
           Command.ForConsole _,
           Command.ListOperations _,

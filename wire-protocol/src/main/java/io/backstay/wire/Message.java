@@ -35,6 +35,7 @@ public sealed interface Message {
    *
    * @param software human-readable version, such as "backstay 0.1.0"
    * @param history id of the group history that the sender belongs to; empty if unknown (rule J3)
+   * @param generation for a worker, the generation of the Temporal server that it uses (rule C13)
    */
   record Hello(
       String group,
@@ -42,8 +43,21 @@ public sealed interface Message {
       int versionMin,
       int versionMax,
       String software,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation)
       implements Message {
+
+    /** For a sender that is not a worker. */
+    public Hello(
+        String group,
+        String name,
+        int versionMin,
+        int versionMax,
+        String software,
+        Optional<String> history) {
+      this(group, name, versionMin, versionMax, software, history, Optional.empty());
+    }
+
     public Hello {
       Objects.requireNonNull(group, "group");
       Objects.requireNonNull(name, "name");

@@ -2,11 +2,14 @@ package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.dqlite.NodeHome;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Cut;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.Names;
+import io.backstay.model.NodeList;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Pass;
 import io.backstay.model.Point;
@@ -108,13 +111,25 @@ public sealed interface Reply {
    * @param trouble why the worker cannot process Temporal tasks
    * @param stuck runs that will not continue without intervention
    * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
+   * @param generation that of the Temporal server it uses (rule C13); empty for generation 0
    */
   record WorkerFacts(
       Optional<String> trouble,
       List<StuckRun> stuck,
       Boolean isCutOff,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NewCopyFacts> newCopies)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NewCopyFacts> newCopies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation)
       implements Reply {
+
+    /** For a worker in generation 0. */
+    public WorkerFacts(
+        Optional<String> trouble,
+        List<StuckRun> stuck,
+        Boolean isCutOff,
+        Optional<NewCopyFacts> newCopies) {
+      this(trouble, stuck, isCutOff, newCopies, Optional.empty());
+    }
+
     /**
      * {@code isCutOff}: true if Temporal has stopped responding to the worker; null means false.
      */
@@ -451,7 +466,48 @@ public sealed interface Reply {
    */
   record Outlines(Map<String, String> volumes) implements Reply {}
 
-  record Schedules(List<ScheduleRecord> schedules) implements Reply {}
+  /**
+   * @param began when each schedule last started a round, by name, if that is known (rule C2)
+   */
+  record Schedules(
+      List<ScheduleRecord> schedules,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, Instant> began)
+      implements Reply {
+    public Schedules {
+      began = began == null ? Map.of() : Map.copyOf(began);
+    }
+
+    public Schedules(List<ScheduleRecord> schedules) {
+      this(schedules, Map.of());
+    }
+  }
+
+  /** Oldest first. */
+  record OpenRuns(List<OpenRun> runs) implements Reply {
+    public OpenRuns {
+      runs = List.copyOf(runs);
+    }
+  }
+
+  /** Replies of a catalog node about itself. */
+  sealed interface OfNode extends Reply permits NodeFacts {}
+
+  /** Answers {@link Command.RaftCall}. */
+  record RaftAnswer(Bytes reply) implements Reply {}
+
+  /**
+   * A catalog node that does not lead answers this to every {@link Command.ForCatalog} (rule C3).
+   *
+   * @param leader address of the leader, if the node knows one
+   * @param nodes addresses of all nodes
+   * @param isElecting whether the node has had a leader so recently that a new one is likely soon
+   */
+  record NotLeader(Optional<String> leader, List<String> nodes, boolean isElecting)
+      implements Reply {
+    public NotLeader {
+      nodes = nodes.stream().limit(NodeList.NODES_MAX).toList();
+    }
+  }
 
   /** Oldest first. */
   record Passes(List<Pass> passes) implements Reply {}
@@ -497,8 +553,10 @@ public sealed interface Reply {
    * @param serverVersions versions for {@link Command.WriteServer}, by server name
    * @param schedules included so that a new catalog can start from a copy
    * @param paths the path permissions of the volumes (rule U2)
-   * @param proof the mark, signed by the catalog, so that servers can present it later (rule U9)
+   * @param proof a {@link CatalogProof} of these records, signed by the leader
    * @param revocations the console passes that were ended early (rule W2); empty if none
+   * @param nodes the operator's {@link NodeList}; empty if the group has never had a second node
+   * @param active empty if the first host has always been the active one
    */
   record CatalogRecords(
       CatalogMark mark,
@@ -510,7 +568,9 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Signed> paths,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> proof,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Revocations> revocations)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Revocations> revocations,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Signed> nodes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active)
       implements Reply {
     public CatalogRecords {
 
@@ -559,7 +619,9 @@ public sealed interface Reply {
           schedules,
           paths,
           Optional.empty(),
-          Optional.of(revocations).filter(some -> !some.equals(Revocations.NONE)));
+          Optional.of(revocations).filter(some -> !some.equals(Revocations.NONE)),
+          Optional.empty(),
+          Optional.empty());
     }
 
     /** A hash of all volumes' records and paths, for comparing two states of the catalog. */
@@ -578,10 +640,12 @@ public sealed interface Reply {
           schedules,
           newPaths,
           proof,
-          revocations);
+          revocations,
+          nodes,
+          active);
     }
 
-    public CatalogRecords provenBy(Signed signedMark) {
+    public CatalogRecords withNodes(Optional<Signed> newNodes, Optional<ActiveHost> newActive) {
       return new CatalogRecords(
           mark,
           group,
@@ -591,8 +655,34 @@ public sealed interface Reply {
           reservations,
           schedules,
           paths,
-          Optional.of(signedMark),
-          revocations);
+          proof,
+          revocations,
+          newNodes,
+          newActive);
+    }
+
+    /** Who does what in the group. Does not check the signature of the list of nodes. */
+    public Membership membership() throws MalformedFrameException {
+      return new Membership(
+          servers,
+          nodes.isPresent() ? Optional.of(Cbor.nodes(nodes.get())) : Optional.empty(),
+          active);
+    }
+
+    public CatalogRecords provenBy(Signed signedProof) {
+      return new CatalogRecords(
+          mark,
+          group,
+          servers,
+          serverVersions,
+          protections,
+          reservations,
+          schedules,
+          paths,
+          Optional.of(signedProof),
+          revocations,
+          nodes,
+          active);
     }
 
     public Optional<ServerRecord> server(String name) {

@@ -8,10 +8,16 @@ import java.io.IOException;
  * implementation in {@code role-servers} uses the network; tests use an in-memory one.
  */
 public interface Servers {
+
+  /**
+   * The name under which {@link #call} reaches the catalog's leader, on whichever node (rule C3).
+   */
+  String CATALOG = "the catalog";
+
   /**
    * Sends one command and returns its reply. A refusal is a reply, too.
    *
-   * @param server name as in the catalog
+   * @param server name as in the catalog, or {@link #CATALOG}
    * @throws UnreachableException if the server cannot be reached, or the connection is lost before
    *     the reply. In the second case, the command may or may not have been executed (rule K4)
    */

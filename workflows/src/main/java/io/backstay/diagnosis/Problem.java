@@ -35,6 +35,22 @@ public record Problem(
     CATALOG_LOST(true),
     /** The catalog's files are older than the copies on other servers (rule J5). */
     CATALOG_OLD(true),
+    /** One of several catalog nodes is unavailable. The catalog works while two voters answer. */
+    NODE_AWAY(false),
+    /** A catalog node answers, but its log is damaged or lacks committed changes (rule C11). */
+    NODE_BEHIND(false),
+    /** Two catalog nodes have different states at the same revision. */
+    NODES_DIFFER(true),
+    /** The clock of a host with a catalog node differs from the others (rule C13). */
+    CLOCK_WRONG(false),
+    /** The catalog works, but the host that renews certificates is unavailable (rule C16). */
+    FIRST_HOST_AWAY(false),
+    /** The loss of one host or rack would cost the catalog its majority (rule C8). */
+    VOTERS_TOGETHER(false),
+    /** A host that may become the active one cannot send notifications (rule C14). */
+    NOTIFY_MISSING(false),
+    /** The catalog has several nodes, but only the first host has an operator's key. */
+    KEYS_TOGETHER(false),
     /** The server's data has diverged from the group, for example in a rehearsal (rule J3). */
     OTHER_HISTORY(true),
     /** Two hosts have the same server identity, and the older instance was stopped (rule N6). */

@@ -4,7 +4,6 @@ import io.backstay.activity.ServerCalls;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.Role;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RecoveryPlan;
 import io.backstay.recovery.Condition;
@@ -25,7 +24,7 @@ record RecoveryPlanner(ServerCalls calls) {
     servers.addAll(record.senders());
     Evidence evidence =
         new Evidence(
-            view.servers(Role.CATALOG).getFirst().name(),
+            view.membership().first().orElseThrow().name(),
             Condition.FINE,
             record,
             new ServersAsked(calls).about(volume, servers),

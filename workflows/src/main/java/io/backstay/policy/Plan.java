@@ -27,6 +27,12 @@ public interface Plan {
     }
   }
 
+  /**
+   * A plan that chooses a point. A run that is started again keeps it, because another point may be
+   * the newest by then (rule C1).
+   */
+  interface Kept extends Plan {}
+
   Head head();
 
   String volume();

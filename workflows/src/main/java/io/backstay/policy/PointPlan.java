@@ -17,7 +17,7 @@ public record PointPlan(
     long sizeBytes,
     Instant pointTime,
     Optional<ChosenPoint.Gap> gap)
-    implements Plan {
+    implements Plan.Kept {
   public static PointPlan of(Head head, String volume, String archive, ChosenPoint chosen) {
     Point point = chosen.point();
     return new PointPlan(

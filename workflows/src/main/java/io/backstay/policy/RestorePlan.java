@@ -34,7 +34,7 @@ public record RestorePlan(
     Optional<ChosenPoint.Gap> gap,
     Optional<PointSource.Newer> newer,
     Optional<String> away)
-    implements Plan {
+    implements Plan.Kept {
 
   /**
    * @param from the archive that has the point

@@ -22,7 +22,7 @@ public record RestoreSourcePlan(
     boolean isNewest,
     long gid,
     Optional<Signed> signed)
-    implements Plan {
+    implements Plan.Kept {
   /** The gid to request from the storage server; empty for the newest point. */
   public Optional<Long> wanted() {
     return isNewest ? Optional.empty() : Optional.of(gid);

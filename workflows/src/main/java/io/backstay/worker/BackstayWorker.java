@@ -4,7 +4,6 @@ import com.uber.m3.tally.RootScopeBuilder;
 import com.uber.m3.tally.Scope;
 import com.uber.m3.tally.ScopeCloseException;
 import io.backstay.activity.ShortActivities;
-import io.backstay.activity.TemporalHolders;
 import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
 import io.backstay.seam.Gate;
@@ -17,6 +16,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.temporal.api.workflowservice.v1.GetSystemInfoRequest;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowClientOptions;
+import io.temporal.common.interceptors.WorkerInterceptor;
 import io.temporal.common.reporter.MicrometerClientStatsReporter;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import io.temporal.worker.Worker;
@@ -28,6 +28,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,6 +81,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final GapBackups gaps;
   private final DamageRepairs repairs;
   private final AutomaticCopies copies;
+  private final RunKeeper keeper;
   private final Gate closing;
   private volatile boolean closed;
   private volatile boolean searchable;
@@ -108,16 +110,12 @@ public final class BackstayWorker implements AutoCloseable {
     this.gaps = new GapBackups(servers, Runs.on(namespace, time)::start);
     this.repairs = new DamageRepairs(servers, Runs.on(namespace, time)::start, time);
     this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);
-    this.factory = WorkerFactory.newInstance(client(), factoryOptions(time));
+    OpenRuns open = new OpenRuns(servers, temporal, settings.namespace(), time);
+    this.keeper = new RunKeeper(open, time);
+    this.factory = WorkerFactory.newInstance(client(), factoryOptions(time, keeper));
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
     Registration.workflows(worker);
-    Registration.activities(
-        worker,
-        servers,
-        new TemporalHolders(temporal, settings.namespace()),
-        () -> searchable,
-        registry,
-        time);
+    Registration.activities(worker, servers, open.holders(), () -> searchable, registry, time);
   }
 
   /** Returns immediately; {@link #trouble} says whether the connection works. */
@@ -139,11 +137,13 @@ public final class BackstayWorker implements AutoCloseable {
             .build());
   }
 
-  static WorkerFactoryOptions factoryOptions(Time time) {
+  static WorkerFactoryOptions factoryOptions(Time time, WorkerInterceptor... more) {
+    Stream<WorkerInterceptor> always = Stream.of(new ShortActivities(time), new SafeSignals());
     return WorkerFactoryOptions.newBuilder()
         .setWorkflowCacheSize(CACHED_WORKFLOWS_MAX)
         .setUsingVirtualWorkflowThreads(true)
-        .setWorkerInterceptors(new ShortActivities(time), new SafeSignals())
+        .setWorkerInterceptors(
+            Stream.concat(always, Stream.of(more)).toArray(WorkerInterceptor[]::new))
         .build();
   }
 
@@ -165,6 +165,7 @@ public final class BackstayWorker implements AutoCloseable {
 
   private void work() {
     connect();
+    time.fork("keep the open runs", () -> keeper.keep(() -> closed));
     time.fork("watch the archives", this::watchArchives);
     boolean kept = true;
     try {

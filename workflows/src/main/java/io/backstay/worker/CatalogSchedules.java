@@ -21,7 +21,11 @@ import java.util.List;
 public record CatalogSchedules(Servers servers) {
   /** All schedules by name. */
   public List<ScheduleRecord> all() throws RefusedException, IOException, InterruptedException {
-    return ask(new Command.ListSchedules(), Reply.Schedules.class).schedules();
+    return list().schedules();
+  }
+
+  Reply.Schedules list() throws RefusedException, IOException, InterruptedException {
+    return ask(new Command.ListSchedules(), Reply.Schedules.class);
   }
 
   /**
@@ -66,13 +70,6 @@ public record CatalogSchedules(Servers servers) {
 
   private <T extends Reply> T ask(Command command, Class<T> expected)
       throws RefusedException, IOException, InterruptedException {
-    String catalog =
-        servers.catalog().servers(Role.CATALOG).stream()
-            .map(ServerRecord::name)
-            .findFirst()
-            .orElseThrow(() ->
-                new RefusedException(
-                    RefusalCode.STARTING, "no catalog server has been discovered yet"));
-    return servers.ask(catalog, command, expected);
+    return servers.ask(Servers.CATALOG, command, expected);
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.worker;
 
 import com.google.protobuf.util.Durations;
 import io.backstay.model.DailyWindow;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.When;
 import io.backstay.policy.ClockChange;
 import io.temporal.api.schedule.v1.IntervalSpec;
@@ -14,6 +15,7 @@ import java.time.LocalDate;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
@@ -80,6 +82,27 @@ final class RunTimes {
             .length()
             .minus(SPREAD_MAX)
         : SPREAD_MAX; // The next run comes soon.
+  }
+
+  /**
+   * The start of the period, ending now, in which an empty Temporal server must make up a round
+   * (rule C2). The period is at most one interval long, so one round replaces all that were missed.
+   *
+   * @param began when the schedule last started a round
+   * @return empty if nothing can have been missed
+   */
+  static Optional<Instant> missedFrom(
+      ScheduleRecord schedule, Optional<Instant> began, Instant now) {
+    When when = schedule.when();
+    // Another Temporal server would have started the same round at another moment of the spread.
+    Instant from =
+        Collections.max(
+            List.of(
+                began.orElse(Instant.EPOCH).plus(spread(when)),
+                schedule.since().plus(spread(when)),
+                now.minus(when.interval()),
+                now.minus(madeUpFor(when))));
+    return Optional.of(from).filter(_ -> !schedule.paused() && from.isBefore(now));
   }
 
   private static List<StructuredCalendarSpec> outside(DailyWindow window) {

@@ -54,6 +54,8 @@ public final class Runs implements AutoCloseable {
 
   private static final String MEMO_CALLER = "caller";
 
+  private static final Instant FOR_GOOD = Instant.parse("9999-12-31T00:00:00Z");
+
   /** Starting is retried, because an existing run may finish during the lookup. */
   private static final int START_TURNS_MAX = 3;
 
@@ -187,26 +189,55 @@ public final class Runs implements AutoCloseable {
   }
 
   /**
-   * Prevents runs from starting on this Temporal server before the given time, and removes the
-   * server's schedules (rule N10). Open runs continue.
+   * Leaves an external Temporal server for good (rule N10): no run can start there any more, the
+   * schedules are removed, and the open runs are terminated. Call this only after the generation
+   * has changed. The workers of the new one start those runs again.
    */
-  public void leave(Instant until, Servers servers)
-      throws RefusedException, IOException, InterruptedException {
+  public void leave(Servers servers) throws RefusedException, IOException, InterruptedException {
     try {
-      space.leave(until);
+      space.leave(FOR_GOOD);
     } catch (StatusRuntimeException e) {
       throw unreachable("leaving namespace " + namespace, e);
     }
     schedules(servers).withdraw();
+    for (var run : called("listing runs", () -> new RunRows(temporal, namespace, time).open()))
+      terminate(key(run.getExecution()), "the run continues on the group's new Temporal server");
+  }
+
+  /**
+   * Records a run in the catalog, so that it outlives Temporal even if no worker has seen it yet
+   * (rule C1).
+   */
+  public void keep(RunKey run, Servers servers)
+      throws RefusedException, IOException, InterruptedException {
+    try {
+      new OpenRuns(servers, temporal, namespace, time).record(run, Optional.empty());
+    } catch (StatusRuntimeException e) {
+      throw unreachable("asking for " + run.workflowId(), e);
+    }
+  }
+
+  /** The id with which a run first started; empty if Temporal does not know the run. */
+  public Optional<String> originalRunId(RunKey run) throws UnreachableException {
+    return latest(run.workflowId(), run.runId()).map(LatestRun::originalRunId);
+  }
+
+  /** The run that continues the one with this original id; empty if Temporal has none. */
+  public Optional<RunKey> continuing(String workflowId, String originalRunId)
+      throws UnreachableException {
+    return latest(workflowId, "")
+        .filter(run -> run.originalRunId().equals(originalRunId))
+        .map(run -> key(run.execution()));
   }
 
   private void requireStaying(RunInput<?> input) throws RefusedException, UnreachableException {
     if (!called("looking up the namespace", () -> space.isLeft(time.now()))) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "the group is moving to another Temporal server")
+        Refusal.of(RefusalCode.WRONG_STATE, "the group has moved to another Temporal server")
             .attempted("start " + input.summary())
-            .found("'backstay temporal move' is waiting for running work to finish")
-            .next("start the run again after the move has finished"));
+            .found("this host still uses " + temporal.getOptions().getTarget())
+            .next(
+                "on a host of the group, repeat 'backstay temporal move'; on an operator's machine, use a new directory from 'backstay operator add'"));
   }
 
   /**

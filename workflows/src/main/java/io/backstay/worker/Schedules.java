@@ -5,6 +5,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.seam.Time;
+import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
 import io.temporal.api.schedule.v1.Schedule;
 import io.temporal.api.workflowservice.v1.DescribeScheduleResponse;
@@ -44,10 +45,11 @@ public final class Schedules {
     // Read Temporal before the catalog, so that a newly added schedule is not mistaken for a
     // removed one.
     Set<String> others = temporal.ours();
-    for (ScheduleRecord record : catalog.all()) {
+    Reply.Schedules all = catalog.list();
+    for (ScheduleRecord record : all.schedules()) {
       others.remove(record.name());
       try {
-        reconcile(record);
+        reconcile(record, Optional.ofNullable(all.began().get(record.name())));
       } catch (RefusedException | IllegalArgumentException e) {
         LOG.warn(
             "schedule {} could not be updated from the catalog: {}", record.name(), e.getMessage());
@@ -65,18 +67,18 @@ public final class Schedules {
       if (temporal.find(name).filter(temporal::isOurs).isPresent()) temporal.remove(name);
   }
 
-  private void reconcile(ScheduleRecord record)
+  private void reconcile(ScheduleRecord record, Optional<Instant> began)
       throws RefusedException, IOException, InterruptedException {
     Optional<DescribeScheduleResponse> found = temporal.find(record.name());
     if (found.isEmpty()) {
-      temporal.create(record);
+      temporal.create(record, RunTimes.missedFrom(record, began, time.now()));
       LOG.info("schedule {} was added to Temporal", record.name());
       return;
     }
     if (!temporal.isOurs(found.get())) {
       LOG.warn("schedule {} was recreated directly in Temporal; replacing it", record.name());
       temporal.remove(record.name());
-      temporal.create(record);
+      temporal.create(record, Optional.empty());
       return;
     }
     Schedule there = found.get().getSchedule();

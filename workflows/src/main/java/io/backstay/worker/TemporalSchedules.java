@@ -119,13 +119,20 @@ public final class TemporalSchedules {
     }
   }
 
-  void create(ScheduleRecord record) throws RefusedException, UnreachableException {
+  /**
+   * @param missedFrom a round that was due between this time and now is started at once
+   */
+  void create(ScheduleRecord record, Optional<Instant> missedFrom)
+      throws RefusedException, UnreachableException {
+    SchedulePatch.Builder first = SchedulePatch.newBuilder();
+    missedFrom.ifPresent(from -> first.addBackfillRequest(backfill(from, time.now())));
     CreateScheduleRequest wanted =
         CreateScheduleRequest.newBuilder()
             .setNamespace(namespace.name())
             .setScheduleId(record.name())
             .setSchedule(ScheduleForm.of(record))
             .setMemo(ScheduleForm.owner(namespace.group()))
+            .setInitialPatch(first)
             .setRequestId(requestId())
             .build();
     asked("write schedule " + record.name(), stub -> stub.createSchedule(wanted));
@@ -220,13 +227,14 @@ public final class TemporalSchedules {
     patch(
         "backfill",
         name,
-        SchedulePatch.newBuilder()
-            .addBackfillRequest(
-                BackfillRequest.newBuilder()
-                    .setStartTime(Timestamps.fromMillis(from.toEpochMilli()))
-                    .setEndTime(Timestamps.fromMillis(to.toEpochMilli()))
-                    .setOverlapPolicy(ScheduleOverlapPolicy.SCHEDULE_OVERLAP_POLICY_BUFFER_ALL))
-            .build());
+        SchedulePatch.newBuilder().addBackfillRequest(backfill(from, to)).build());
+  }
+
+  private static BackfillRequest.Builder backfill(Instant from, Instant to) {
+    return BackfillRequest.newBuilder()
+        .setStartTime(Timestamps.fromMillis(from.toEpochMilli()))
+        .setEndTime(Timestamps.fromMillis(to.toEpochMilli()))
+        .setOverlapPolicy(ScheduleOverlapPolicy.SCHEDULE_OVERLAP_POLICY_BUFFER_ALL);
   }
 
   private void patch(String attempted, String name, SchedulePatch patch)

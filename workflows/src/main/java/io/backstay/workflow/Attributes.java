@@ -13,6 +13,12 @@ public final class Attributes {
   /** Name of the memo field with the volume. Memo fields need no registration. */
   public static final String MEMO_VOLUME = "volume";
 
+  /** Name of the memo field with the first plan of a run that was started again (rule C1). */
+  public static final String MEMO_PLAN = "plan";
+
+  /** Name of the memo field that marks a child run which outlives its parent. */
+  public static final String MEMO_INDEPENDENT = "independent";
+
   /** The search attributes that the worker registers when it starts. */
   public static final List<SearchAttributeKey<String>> ALL = List.of(VOLUME, SERVER);
 

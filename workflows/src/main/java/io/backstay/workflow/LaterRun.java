@@ -5,6 +5,7 @@ import io.temporal.failure.ChildWorkflowFailure;
 import io.temporal.workflow.ChildWorkflowOptions;
 import io.temporal.workflow.ChildWorkflowStub;
 import io.temporal.workflow.Workflow;
+import java.util.Map;
 
 /** Starts a separate run without waiting for it. For workflow code only. */
 final class LaterRun {
@@ -19,6 +20,7 @@ final class LaterRun {
             input.workflowType(),
             ChildWorkflowOptions.newBuilder()
                 .setWorkflowId(input.workflowId())
+                .setMemo(Map.of(Attributes.MEMO_INDEPENDENT, true))
                 .setStaticSummary(Summary.of(input.summary()))
                 .setParentClosePolicy(ParentClosePolicy.PARENT_CLOSE_POLICY_ABANDON)
                 .build());

@@ -2,8 +2,10 @@ package io.backstay.workflow;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointSource;
+import io.backstay.policy.RestorePlan;
 import io.backstay.wire.Cbor;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -141,7 +143,25 @@ public interface Restore extends Run {
       ChosenPoint.@Nullable Evidence gapEvidence,
       String archive,
       PointSource.@Nullable Newer newer,
-      @Nullable String away) {}
+      @Nullable String away) {
+
+    public static Result of(Input input, RestorePlan plan, WorkResult.Restored done) {
+      return new Result(
+          plan.volume(),
+          done.gid(),
+          input.to(),
+          done.bytesWritten(),
+          done.sizeBytes(),
+          done.seconds(),
+          null,
+          plan.pointTime(),
+          plan.gap().map(ChosenPoint.Gap::seconds).orElse(null),
+          plan.gap().map(ChosenPoint.Gap::evidence).orElse(null),
+          plan.archive(),
+          plan.newer().orElse(null),
+          plan.away().orElse(null));
+    }
+  }
 
   @WorkflowMethod(name = "Restore")
   Result run(Input input);

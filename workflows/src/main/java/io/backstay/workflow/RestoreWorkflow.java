@@ -4,7 +4,6 @@ import io.backstay.activity.OperationActivities.Order;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.RestorePlan;
 
 /** Holds the point while the target is written. Does not reserve the volume (rule K2). */
@@ -27,20 +26,7 @@ public final class RestoreWorkflow extends StepwiseRun implements Restore {
     Order order = steps.orderHolding(plan.archive(), "restore", plan.gid(), work(input, plan));
     String doing = "writing %s to %s:%s".formatted(plan.volume(), plan.node(), plan.path());
     var done = steps.holding(order, () -> steps.carryOut(order, doing, WorkResult.Restored.class));
-    return new Result(
-        plan.volume(),
-        done.gid(),
-        input.to(),
-        done.bytesWritten(),
-        done.sizeBytes(),
-        done.seconds(),
-        null,
-        plan.pointTime(),
-        plan.gap().map(ChosenPoint.Gap::seconds).orElse(null),
-        plan.gap().map(ChosenPoint.Gap::evidence).orElse(null),
-        plan.archive(),
-        plan.newer().orElse(null),
-        plan.away().orElse(null));
+    return Result.of(input, plan, done);
   }
 
   private Work work(Input input, RestorePlan plan) {

@@ -4,6 +4,7 @@ import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
 import io.backstay.activity.DqliteActivities;
+import io.backstay.activity.LatestRun;
 import io.backstay.activity.OperationActivities;
 import io.backstay.activity.OperationActivities.Order;
 import io.backstay.activity.PointActivities;
@@ -11,6 +12,7 @@ import io.backstay.activity.RefusalFailure;
 import io.backstay.activity.ReservationActivities;
 import io.backstay.model.Cut;
 import io.backstay.model.Names;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -21,6 +23,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RecoveryPlan;
+import io.backstay.wire.Cbor;
 import io.temporal.activity.ActivityCancellationType;
 import io.temporal.activity.ActivityOptions;
 import io.temporal.common.RetryOptions;
@@ -30,6 +33,7 @@ import io.temporal.failure.CanceledFailure;
 import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.CancellationScope;
 import io.temporal.workflow.Workflow;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -75,6 +79,7 @@ final class RunSteps {
 
   private final RunNotes notes;
   private RunInput<?> input;
+  private boolean hasPlanned;
 
   RunSteps(OperationKind kind) {
     this.notes = new RunNotes(kind);
@@ -126,9 +131,10 @@ final class RunSteps {
     return originalRun() + "/" + step;
   }
 
-  /** The id of the run before any reset, or of this run if there was none. */
+  /** The id with which the run first started. See {@link LatestRun#originalRunId}. */
   String originalRun() {
-    return Workflow.getInfo().getOriginalExecutionRunId();
+    String kept = Workflow.getMemo(LatestRun.MEMO_ORIGINAL_RUN, String.class, String.class);
+    return kept != null ? kept : Workflow.getInfo().getOriginalExecutionRunId();
   }
 
   /** One operation of this run at one server, under the run's reservation. */
@@ -221,7 +227,10 @@ final class RunSteps {
   /** Makes a plan in an activity, displays it, and returns it (rule F1). */
   <P extends Plan> P plan(Function<PlanActivities, P> choice) {
     notes.at("planning");
-    P plan = result(() -> choice.apply(stub(PlanActivities.class, SHORT, "plan")));
+    Optional<P> kept = hasPlanned ? Optional.empty() : keptPlan();
+    hasPlanned = true;
+    P plan =
+        kept.orElseGet(() -> result(() -> choice.apply(stub(PlanActivities.class, SHORT, "plan"))));
     notes.planned(plan);
     if (plan.head().searchable()) {
       Workflow.upsertTypedSearchAttributes(
@@ -229,6 +238,23 @@ final class RunSteps {
           Attributes.SERVER.valueSet(plan.server()));
     }
     return plan;
+  }
+
+  /** The plan that the run had made before Temporal lost it (rule C1). */
+  @SuppressWarnings("unchecked") // The same step of the same workflow made it.
+  private static <P extends Plan> Optional<P> keptPlan() {
+    OpenRun.KeptPlan kept =
+        Workflow.getMemo(Attributes.MEMO_PLAN, OpenRun.KeptPlan.class, OpenRun.KeptPlan.class);
+    if (kept == null) return Optional.empty();
+    try {
+      Class<?> type = Class.forName(Plan.class.getPackageName() + "." + kept.type());
+      return Optional.of((P) Cbor.json().readValue(kept.json(), type.asSubclass(Plan.Kept.class)));
+    } catch (IOException | ClassNotFoundException | ClassCastException e) {
+      throw RefusalFailure.of(
+          Refusal.of(RefusalCode.BAD_INPUT, "the run's earlier plan cannot be read")
+              .found(e.toString())
+              .next("start the run again"));
+    }
   }
 
   /**

@@ -45,7 +45,9 @@ public final class CheckTemporalCommand extends ShellCommand {
     GroupFile.TemporalPlace place =
         address.isPresent() ? options.place(address.get(), layout, group) : group.temporal();
     TemporalAccess access =
-        address.isPresent() ? options.access(place, member) : member.temporal(layout, group);
+        address.isPresent()
+            ? options.access(place, member)
+            : member.temporal(layout, shell.localGroup().connection().located(group));
     Checked checked =
         new Checked(
             place.address(),

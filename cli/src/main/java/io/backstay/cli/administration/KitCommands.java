@@ -9,6 +9,7 @@ import io.backstay.host.group.GroupFiles;
 import io.backstay.host.group.KitCopies;
 import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.group.RemovedSince;
+import io.backstay.host.join.AuthorityMove;
 import io.backstay.host.join.CopiesElsewhere;
 import io.backstay.host.join.TakeOver;
 import io.backstay.host.kit.KeptFile;
@@ -173,7 +174,7 @@ public final class KitCommands {
       description =
           "Restore missing and damaged keys and configuration to the group's directory. Other"
               + " files are left unchanged. If the group's first host is lost, run this on the host"
-              + " of the group that should take over. Then run 'backstay recover run'.",
+              + " of the group that should take over. Then run 'backstay recover run'. On a host with a catalog node, only the keys move.",
       footer = "  backstay kit restore /media/usb/backstay.kit")
   static final class Restore extends Kit {
     @Parameters(
@@ -192,6 +193,7 @@ public final class KitCommands {
           shell.layout().directory()); // The group's keys will be written to this directory.
       Opened newest = newest();
       requireSameGroup(newest.kit());
+      if (AuthorityMove.isPossible(shell.layout())) return moveAuthority(newest);
       boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
       boolean takesOver = TakeOver.isPossible(shell.layout());
       if (isNewPlace || takesOver)
@@ -209,6 +211,26 @@ public final class KitCommands {
       Instant until = isNewPlace || takesOver ? since.until() : null;
       Answer answer = new Answer(newest.path().toString(), missing, List.of(), until, removed);
       shell.output().object(answer, () -> text(answer));
+      return 0;
+    }
+
+    private int moveAuthority(Opened opened)
+        throws IOException, InterruptedException, RefusedException {
+      String former = GroupFile.read(shell.layout()).catalog().node();
+      AuthorityMove.Moved moved =
+          new AuthorityMove(
+                  shell.layout(), shell.localGroup().processes(), opened.kit(), shell.time())
+              .run(opened.key(), shell::note);
+      print(
+          new Answer(opened.path().toString(), moved.files(), List.of(), null, List.of()),
+          answer ->
+              "this is now the first host, with the keys from %s%nnext: %s"
+                  .formatted(
+                      answer.path(),
+                      moved.hasLeader()
+                          ? "backstay doctor; to replace the lost host: backstay host invite "
+                              + former
+                          : "the catalog has no leader; if its other hosts are lost: backstay catalog recover"));
       return 0;
     }
 

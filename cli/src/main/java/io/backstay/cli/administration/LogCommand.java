@@ -10,8 +10,10 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.model.GivenCommand;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -43,6 +45,9 @@ public final class LogCommand extends ShellCommand {
             ? shell.localGroup().client(group).servers().commandsElsewhere(group.node(), last)
             : new Partial<>(List.of(), Map.of());
     all.addAll(others.value());
+    // With several catalog nodes, a command is logged on each of their hosts.
+    Set<List<Object>> seen = new HashSet<>();
+    all.removeIf(one -> !seen.add(List.of(one.at(), one.user(), one.command())));
     all.sort(Comparator.comparing(GivenCommand::at));
     List<GivenCommand> newest = all.subList(Math.max(0, all.size() - last), all.size());
     shell.output().list(newest, () -> text(newest));

@@ -5,13 +5,17 @@ import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.NodeLists;
 import io.backstay.host.group.OperatorFiles;
 import io.backstay.host.supervisor.Group;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.Command.Activate;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.Runs;
@@ -20,57 +24,39 @@ import io.backstay.worker.TemporalCheck;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code temporal move} (rule N10). Runs finish on the Temporal server where they started, so the
- * command blocks new runs, waits for open runs to finish, and then switches servers. The block on
- * the old server expires after a minute unless it is renewed, so nothing has to be undone if this
- * command is killed.
+ * {@code temporal move} (rule N10). The move starts a new generation (rule C12). That fences the
+ * workers of the old server, and the new ones start the open runs again.
  */
 @Command(
     name = "move",
     description =
-        "Move this group to a Temporal cluster, using mutual TLS. Waits for all runs to"
-            + " finish. In the meantime, new runs are refused, but continuous backup keeps running."
-            + " If the command is interrupted, run it again, or run 'backstay up' to stay with the"
-            + " current server. Run this command on each host that has a worker, starting with the"
-            + " host where the group was created.",
+        "Move this group to a Temporal cluster, using mutual TLS. Open runs and schedules"
+            + " continue there, even if the current server is lost; the list of earlier runs stays behind."
+            + " If the command is interrupted, run it again. Run this command on each host that has a worker, starting with the"
+            + " first host.",
     footer = {
       "  backstay temporal move temporal.example.com:7233 --ca temporal-ca.crt",
       "  backstay temporal move temporal.example.com:7233 --ca temporal-ca.crt --encrypt"
     })
 public final class MoveTemporalCommand extends ShellCommand {
-  private static final Duration LEFT_FOR = Duration.ofMinutes(1);
-  private static final Duration LEAVE_AGAIN = Duration.ofSeconds(20);
+
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
 
   /** A new namespace takes a few seconds to propagate through a cluster. */
   private static final int READY_TRIES_MAX = 20;
 
-  private static final int RUNS_MAX = 100;
-
-  /** The old cluster keeps running without this group, so new runs there are blocked forever. */
-  private static final Instant FOR_GOOD = Instant.parse("9999-12-31T00:00:00Z");
-
   @Parameters(paramLabel = "ADDRESS", description = "HOST:PORT of the cluster.")
   private String address;
 
   @Mixin private TemporalPlaceOptions options = new TemporalPlaceOptions();
-
-  @Option(
-      names = "--former-is-lost",
-      description =
-          "Use this if the current Temporal server is permanently lost. Its runs are treated"
-              + " as ended; the next run of each volume resumes the unfinished work.")
-  private boolean formerIsLost;
 
   /**
    * @param elsewhere commands to run on other hosts
@@ -87,11 +73,8 @@ public final class MoveTemporalCommand extends ShellCommand {
     byte[] authority = Files.readAllBytes(options.authority());
     requireReady(place, group, OperatorFiles.ofMember(layout, group));
     Group processes = shell.localGroup().processes();
-    if (!place.equals(group.temporal())) {
-      if (formerIsLost || !group.isOfFirstHost())
-        processes.useTemporal(place, authority, () -> true, shell::note);
-      else leave(processes, group, place, authority);
-    }
+    if (group.isOfFirstHost()) activate(group, place);
+    if (!place.equals(group.temporal())) processes.useTemporal(place, authority, shell::note);
     try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
       processes.up(GroupOptions.DEFAULT, connection, shell::note);
       Moved moved = new Moved(address, place.namespace(), elsewhere(connection, group, place));
@@ -163,54 +146,33 @@ public final class MoveTemporalCommand extends ShellCommand {
             .next(bad.next().orElseThrow()));
   }
 
-  private void leave(
-      Group processes, GroupFile group, GroupFile.TemporalPlace place, byte[] authority)
+  /** Names the new server in the catalog, and then closes the old one if it is a cluster. */
+  private void activate(GroupFile group, GroupFile.TemporalPlace place)
       throws IOException, RefusedException, InterruptedException {
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.time())) {
       Servers servers = connection.servers(group);
-      Runs former = connection.runs(group);
-      Instant until = Instant.EPOCH;
-      String said = "";
-      while (true) {
-        Instant now = shell.time().now();
-        if (now.plus(LEAVE_AGAIN).isAfter(until)) {
-          until = now.plus(LEFT_FOR);
-          former.leave(until, servers);
-        }
-        String open = open(former);
-        if (open.isEmpty()
-            && processes.useTemporal(
-                place, authority, () -> isLeft(former, servers, group), shell::note)) return;
-        if (!open.equals(said))
-          shell.note(
-              "waiting for %s to finish; to stop a run early: backstay run cancel ID"
-                  .formatted(open));
-        said = open;
-        shell.time().sleep(LOOK_EVERY);
+      Membership now = NodeLists.current(servers);
+      if (!now.active().flatMap(ActiveHost::external).equals(place.external()))
+        servers.tell(
+            Servers.CATALOG,
+            new Activate(
+                new ActiveHost(
+                    now.activeNode().orElseThrow().name(),
+                    now.generation() + 1,
+                    place.external())));
+      if (group
+          .temporal()
+          .external()
+          .filter(former -> !place.external().equals(Optional.of(former)))
+          .isEmpty()) return;
+      try {
+        connection.runs(group).leave(servers);
+      } catch (UnreachableException e) {
+        shell.note(
+            "the former server does not answer. If it returns, delete its namespace %s; no worker uses it any more"
+                .formatted(group.temporal().namespace()));
       }
-    } catch (UnreachableException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.UNREACHABLE, "the current Temporal server does not answer")
-              .attempted("list the runs still in progress on that server")
-              .found(String.valueOf(e.getMessage()))
-              .next(
-                  "run backstay up, and then run the command again; if that server is"
-                      + " permanently lost, add --former-is-lost"));
     }
-  }
-
-  private static String open(Runs former) throws UnreachableException {
-    return former.list(Optional.empty(), Runs.Which.OPEN, RUNS_MAX).stream()
-        .map(row -> row.run().workflowId())
-        .collect(Collectors.joining(", "));
-  }
-
-  /** Call only while no worker is running on this host. */
-  private static boolean isLeft(Runs former, Servers servers, GroupFile group)
-      throws IOException, RefusedException, InterruptedException {
-    if (!open(former).isEmpty()) return false;
-    if (!group.temporal().embedded()) former.leave(FOR_GOOD, servers);
-    return true;
   }
 
   private List<String> elsewhere(

@@ -4,7 +4,9 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.cli.terminal.Table;
+import io.backstay.device.FileDirectory;
 import io.backstay.device.SmallFile;
+import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Hosts;
 import io.backstay.host.group.Layout;
@@ -168,6 +170,10 @@ public final class OperatorCommands {
               group.test(),
               Hosts.joined(name, Hosts.EVERYWHERE, group.catalog()))
           .write(theirs);
+      // The copy names all nodes of the catalog, in case the first host is down (rule C3).
+      for (CatalogCopies.Found newest :
+          new CatalogCopies(here, group.group()).newest().stream().toList())
+        newest.copy().store(FileDirectory.at(theirs.operator()));
       return files;
     }
   }

@@ -1,5 +1,6 @@
 package io.backstay.cli.administration;
 
+import io.backstay.cli.catalog.CatalogText;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Quantity;
@@ -120,7 +121,10 @@ public final class StatusCommand extends ShellCommand {
     StatusReport.Temporal temporal = report.temporal();
     servers.row(
         "temporal",
-        temporal.embedded() ? "embedded" : "external",
+        temporal.embedded()
+                || report.catalog().filter(nodes -> nodes.externalTemporal().isEmpty()).isPresent()
+            ? "embedded"
+            : "external",
         temporal.pid().orElse(null),
         temporal.address(),
         state(temporal.state(), temporal.since()),
@@ -142,6 +146,7 @@ public final class StatusCommand extends ShellCommand {
       server
           .pool()
           .ifPresent(pool -> text.append("\n").append(new ServerPool(server.name(), pool).line()));
+    report.catalog().ifPresent(nodes -> text.append("\n").append(CatalogText.line(nodes)));
     if (!RestartServerCommand.outdated(report).isEmpty())
       text.append(
           "\nthis command is version %s; to restart servers that are on a different version, run this on their hosts: backstay server restart"

@@ -58,7 +58,9 @@ public final class TemporalCommand implements Callable<Integer> {
     line.add(TemporalServer.recordedBinary(shell.layout()).orElse("temporal"));
     line.addAll(arguments);
     ProcessBuilder program = new ProcessBuilder(line).inheritIO();
-    TemporalAccess access = OperatorFiles.of(shell.layout()).temporal(shell.layout(), group);
+    TemporalAccess access =
+        OperatorFiles.of(shell.layout())
+            .temporal(shell.layout(), shell.localGroup().connection().located(group));
     program.environment().put("TEMPORAL_ADDRESS", access.address());
     program.environment().put("TEMPORAL_NAMESPACE", group.temporal().namespace());
     program.environment().putAll(access.environment());

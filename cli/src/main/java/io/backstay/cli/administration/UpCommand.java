@@ -155,13 +155,13 @@ public final class UpCommand extends ShellCommand {
                     seconds,
                     file.group(),
                     layout.directory(),
-                    administration(file),
+                    administration(file, report),
                     console(file, report)));
     return 0;
   }
 
-  private static String administration(GroupFile group) {
-    GroupFile.TemporalPlace temporal = group.temporal();
+  private static String administration(GroupFile group, StatusReport report) {
+    StatusReport.Temporal temporal = report.temporal();
     if (!group.isOfFirstHost())
       return "the group is administered from host " + group.catalog().host();
     return temporal.uiUrl().isEmpty()

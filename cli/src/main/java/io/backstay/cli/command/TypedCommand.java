@@ -4,6 +4,7 @@ import io.backstay.client.connection.Failure;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.CommandLog;
 import io.backstay.host.group.GroupFile;
+import io.backstay.host.supervisor.LostCatalog;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
@@ -84,7 +85,12 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
       GroupFile group = GroupFile.read(shell.layout());
       GivenCommand given = new GivenCommand(begun, shell.user(), group.node(), shown(), exit);
       if (group.isOfOperator()) local.client(group).servers().log(given);
-      else new CommandLog(shell.layout()).add(given);
+      else {
+        new CommandLog(shell.layout()).add(given);
+        if (group.isOfFirstHost()
+            && new LostCatalog(shell.layout(), group).usesRaft()
+            && local.processes().lives(group)) local.client(group).servers().logOnNodes(given);
+      }
     } catch (IOException | RefusedException e) {
       shell.output().say("backstay: this command was not logged: " + e.getMessage());
     } catch (InterruptedException e) {

@@ -5,6 +5,7 @@ import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
 import io.backstay.client.server.UsedDisks;
+import io.backstay.client.status.CatalogStatus;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
@@ -15,7 +16,9 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -27,8 +30,8 @@ import picocli.CommandLine.Option;
         "Restart any servers on this host that are not yet running the installed version."
             + " Installing a package does not restart servers, because a volume's clients have to"
             + " wait while its storage server restarts. This command lists the affected clients and"
-            + " asks for confirmation. Upgrade one host at a time, starting with the catalog's"
-            + " host. Until you use --finish, each host can be rolled back to the previous version.",
+            + " asks for confirmation. Upgrade one host at a time, starting with the first"
+            + " host; if the catalog has several nodes, start with its followers, then its leader. Until you use --finish, each host can be rolled back to the previous version.",
     footer = {
       "  backstay host upgrade --dry-run",
       "  backstay host upgrade",
@@ -71,7 +74,8 @@ final class HostUpgrade extends ShellCommand {
     LocalGroup local = shell.localGroup();
     GroupFile group = local.running();
     GroupClient client = local.client(group);
-    List<StatusReport.Server> all = client.status().report().servers();
+    StatusReport report = client.status().report();
+    List<StatusReport.Server> all = report.servers();
     if (finish) {
       requireAll(all);
       client.servers().finishUpgrade();
@@ -80,7 +84,7 @@ final class HostUpgrade extends ShellCommand {
           done -> "the group uses all features of %s".formatted(done.software()));
       return 0;
     }
-    requireNext(group, all);
+    requireNext(group, all, report.catalog().filter(CatalogStatus::isReplicated));
     List<ServerRecord> outdated =
         group.servers().stream()
             .filter(server ->
@@ -141,13 +145,15 @@ final class HostUpgrade extends ShellCommand {
    * catalog may not understand a new server. All other hosts must be reachable; otherwise this host
    * might hold the only copy that still receives new data.
    */
-  private static void requireNext(GroupFile group, List<StatusReport.Server> all)
+  private static void requireNext(
+      GroupFile group, List<StatusReport.Server> all, Optional<CatalogStatus> nodes)
       throws RefusedException {
     Refusal refusal =
         Refusal.of(RefusalCode.WRONG_STATE, "another host needs attention first")
             .attempted("upgrade " + group.node());
     String catalog = group.catalog().name();
-    if (!group.isOfFirstHost()
+    if (nodes.isPresent()) requireNextNode(group, all, nodes.get(), refusal);
+    else if (!group.isOfFirstHost()
         && all.stream().anyMatch(one -> one.name().equals(catalog) && isOutdated(one)))
       throw new RefusedException(
           refusal
@@ -172,6 +178,44 @@ final class HostUpgrade extends ShellCommand {
                     .collect(Collectors.joining("\n")))
             .next(
                 "see 'backstay doctor'; to upgrade anyway: backstay up && backstay server restart"));
+  }
+
+  /**
+   * With several nodes, the followers come first, then the leader, then the hosts without a node. A
+   * node restarts only while all others are fine, so the catalog keeps its majority (rule C7).
+   */
+  static void requireNextNode(
+      GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, Refusal refusal)
+      throws RefusedException {
+    boolean isFollower =
+        group.ownNode().filter(own -> !nodes.leader().equals(Optional.of(own.name()))).isPresent();
+    List<CatalogStatus.Node> others =
+        nodes.nodes().stream().filter(node -> !group.has(node.name())).toList();
+    List<String> before =
+        others.stream()
+            .filter(node ->
+                !isFollower
+                    && all.stream()
+                        .anyMatch(one -> one.name().equals(node.name()) && isOutdated(one)))
+            .sorted(Comparator.comparing(node -> node.role() == CatalogStatus.Part.LEADER))
+            .map(CatalogStatus.Node::host)
+            .toList();
+    if (!before.isEmpty())
+      throw new RefusedException(
+          refusal
+              .found(
+                  "the catalog nodes on %s are running a different version"
+                      .formatted(String.join(", ", before)))
+              .next(
+                  "on %s, install the new package, then run: backstay host upgrade"
+                      .formatted(before.getFirst())));
+    if (group.ownNode().isPresent()
+        && !nodes.isSettled(
+            others.stream().map(CatalogStatus.Node::name).collect(Collectors.toSet())))
+      throw new RefusedException(
+          refusal
+              .found("the catalog would lose its majority while this host's node restarts")
+              .next("backstay catalog status"));
   }
 
   private static String text(Upgraded done, boolean dryRun) {

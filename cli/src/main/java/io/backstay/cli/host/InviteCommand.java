@@ -6,8 +6,6 @@ import io.backstay.host.group.Hosts;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.MisusedInvitations;
 import io.backstay.host.join.Invitation;
-import io.backstay.host.join.InvitationLine;
-import io.backstay.host.join.JoinChannel;
 import io.backstay.host.kit.KitKey;
 import io.backstay.model.Names;
 import io.backstay.model.Refusal;
@@ -15,11 +13,9 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.pki.CertificateAuthority;
+import io.backstay.wire.Membership;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
@@ -45,7 +41,7 @@ import picocli.CommandLine.Parameters;
       "  backstay host invite h2 --archives 1 --label rack=r2 --address 10.0.0.2"
     })
 public final class InviteCommand extends ShellCommand {
-  private static final int SECRET_BYTES = 16;
+
   private static final int SERVERS_MAX = 9;
 
   @Parameters(paramLabel = "HOST", description = "Name of the host in the group.")
@@ -111,33 +107,15 @@ public final class InviteCommand extends ShellCommand {
     Names.requireNew("host", host);
     Hosts.requireName(address.orElse(host));
     GroupFile group = shell.group();
-    Hosts hosts = requireReady(group);
+    requireReady(group);
     Layout layout = shell.layout();
     Map<String, Role> servers = present(group);
     boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
     if (servers.isEmpty() || hasNumbers) servers.putAll(missing(layout, servers));
     new MisusedInvitations(layout).remove(host);
-    String secret = secret();
-    Instant until = shell.time().now().plus(Invitation.VALID_FOR);
-    new Invitation(
-            host,
-            address.orElse(host),
-            new TreeMap<>(servers),
-            ServerRecord.checked(labels),
-            JoinChannel.sha256(secret.getBytes(StandardCharsets.US_ASCII)),
-            until,
-            Optional.empty())
-        .write(layout);
     String line =
-        new InvitationLine(
-                host,
-                hosts.at(hosts.invitationPort()),
-                JoinChannel.fingerprint(
-                    CertificateAuthority.open(layout.authority(), group.group(), shell.time())
-                        .certificate()),
-                secret,
-                List.copyOf(servers.keySet()))
-            .text();
+        Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.time());
+    Instant until = Invitation.of(layout, host).orElseThrow().until();
     shell.note(
         " %s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
             .formatted(host, Invitation.words(servers)));
@@ -145,16 +123,14 @@ public final class InviteCommand extends ShellCommand {
     return 0;
   }
 
-  private Hosts requireReady(GroupFile group) throws RefusedException, IOException {
+  private void requireReady(GroupFile group) throws RefusedException, IOException {
     Refusal refusal =
         Refusal.of(RefusalCode.WRONG_STATE, "other hosts cannot join yet")
             .attempted("invite " + host);
     if (!group.isOfFirstHost())
       throw new RefusedException(
           refusal
-              .found(
-                  "only %s, where the group was created, can invite hosts"
-                      .formatted(group.catalog().host()))
+              .found("only %s, the first host, can invite hosts".formatted(group.catalog().host()))
               .next("ssh %s backstay host invite %s".formatted(group.catalog().host(), host)));
     if (group.hosts().isEmpty())
       throw new RefusedException(
@@ -175,14 +151,15 @@ public final class InviteCommand extends ShellCommand {
                   "there is no recovery kit: if this host were lost, the copies on the new"
                       + " host would be unusable")
               .next("backstay kit write FILE; then run this command again"));
-    return group.hosts().get();
   }
 
   private Map<String, Role> present(GroupFile group) throws IOException, InterruptedException {
 
     Map<String, Role> present = new TreeMap<>();
-    for (ServerRecord server : shell.localGroup().client(group).servers().all())
-      if (server.node().equals(host)) present.put(server.name(), server.role());
+    Membership known = shell.localGroup().connection().servers(group).catalog().membership();
+    for (ServerRecord server : known.servers())
+      if (server.node().equals(host) && !known.hasRetired(server.name()))
+        present.put(server.name(), server.role());
     return present;
   }
 
@@ -229,11 +206,5 @@ public final class InviteCommand extends ShellCommand {
             server.role() == Role.WORKER
                 && !server.node().equals(group.node())
                 && !server.node().equals(host));
-  }
-
-  private String secret() {
-    byte[] secret = new byte[SECRET_BYTES];
-    shell.time().random().nextBytes(secret);
-    return Base64.getUrlEncoder().withoutPadding().encodeToString(secret);
   }
 }

@@ -17,7 +17,9 @@ import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Hosts;
 import io.backstay.host.group.KitCopies;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.Member;
 import io.backstay.host.group.NewPools;
+import io.backstay.host.group.OfferedInvitation;
 import io.backstay.host.group.Roster;
 import io.backstay.host.join.InvitationLine;
 import io.backstay.host.join.JoinAnswer;
@@ -77,6 +79,7 @@ public final class JoinCommand extends ShellCommand {
 
   @Parameters(
       paramLabel = "LINE",
+      arity = "0..1",
       description = "The invitation. '-' reads it from stdin, so that other users cannot see it.")
   private String line;
 
@@ -86,6 +89,12 @@ public final class JoinCommand extends ShellCommand {
       description =
           "IP address that the servers listen on. Default: all of this host's" + " addresses.")
   private String listen = Hosts.EVERYWHERE;
+
+  @Option(
+      names = "--offered",
+      hidden = true,
+      description = "Use the invitation that 'catalog add' has sent. The supervisor does this.")
+  private boolean offered;
 
   @Mixin private ConsoleAddressOptions console;
   @Mixin private PoolOptions pool;
@@ -101,8 +110,15 @@ public final class JoinCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    InvitationLine invitation = InvitationLine.parse(line.equals("-") ? firstLine() : line);
     Layout layout = shell.layout();
+    if (offered) {
+      GroupFile own = GroupFile.read(layout);
+      line = OfferedInvitation.take(layout, own);
+      listen = own.hosts().orElseThrow().listen();
+    }
+    if (line == null)
+      throw new IllegalArgumentException("specify the invitation, or '-' to read it from stdin");
+    InvitationLine invitation = InvitationLine.parse(line.equals("-") ? firstLine() : line);
     Optional<GroupFile> present = present(layout);
     if (present.isPresent()) requireMeant(present.get(), invitation, layout);
     DiskOptions disks = pool.options();
@@ -199,18 +215,43 @@ public final class JoinCommand extends ShellCommand {
     Deque<Integer> free = new ArrayDeque<>(Hosts.freePorts(2 * invitation.servers().size(), taken));
     SortedMap<String, JoinRequest.Server> servers = new TreeMap<>();
     for (String name : invitation.servers()) {
-      ServerRecord serverRecord = known.get(name);
+      Optional<ServerRecord> existing = Optional.ofNullable(known.get(name));
+      boolean isNode = !Roster.named(Role.CATALOG, List.of(name)).isEmpty();
+      Optional<Integer> port =
+          existing
+              .map(server -> GroupFile.port(server.address()))
+              .or(() -> present.filter(_ -> isNode).flatMap(JoinCommand::catalogPort));
+      Optional<JoinRequest.NodeKeys> keys = Optional.empty();
+      if (isNode)
+        keys =
+            Optional.of(
+                new JoinRequest.NodeKeys(
+                    base64(CertificateRequest.ofSigning(name, layout.certificates())),
+                    base64(CertificateRequest.of(Member.TEMPORAL, layout.certificates()))));
       servers.put(
           name,
           new JoinRequest.Server(
-              Base64.getEncoder()
-                  .encodeToString(CertificateRequest.of(name, layout.certificates())),
-              serverRecord == null ? free.removeFirst() : GroupFile.port(serverRecord.address()),
-              serverRecord == null
-                  ? free.removeFirst()
-                  : GroupFile.port(serverRecord.metricsAddress())));
+              base64(CertificateRequest.of(name, layout.certificates())),
+              port.orElseGet(free::removeFirst),
+              existing
+                  .map(server -> GroupFile.port(server.metricsAddress()))
+                  .orElseGet(free::removeFirst),
+              keys));
     }
     return new JoinRequest(invitation.host(), invitation.secret(), servers, false);
+  }
+
+  /**
+   * A node uses the first host's port if it can. A machine whose copy of the catalog predates the
+   * node then still finds it, by trying that port on every host (rule C3).
+   */
+  private static Optional<Integer> catalogPort(GroupFile group) {
+    return Optional.of(GroupFile.port(group.catalog().address()))
+        .filter(group.hosts().orElseThrow()::isFree);
+  }
+
+  private static String base64(byte[] request) {
+    return Base64.getEncoder().encodeToString(request);
   }
 
   private JoinAnswer ask(InvitationLine invitation, JoinRequest request)
@@ -271,13 +312,21 @@ public final class JoinCommand extends ShellCommand {
                 .filter(value ->
                     welcome.others().stream().anyMatch(one -> one.name().equals(value.name())))
                 .toList());
+    // A node that was removed may still have its record.
+    servers.removeIf(server -> server.role() == Role.CATALOG);
     servers.addAll(welcome.own());
+    boolean hasNode = servers.stream().anyMatch(server -> server.role() == Role.CATALOG);
+    GroupFile.TemporalPlace temporal =
+        present
+            .map(GroupFile::temporal)
+            .filter(own -> own.embedded() && hasNode && welcome.temporal().hasOwnCertificate())
+            .orElse(welcome.temporal());
     String address = HostPort.parse(welcome.own().getFirst().address()).host();
     return GroupFile.joined(
             welcome.group(),
             invitation.host(),
             shell.time().now(),
-            welcome.temporal(),
+            temporal,
             welcome.test(),
             Hosts.joined(address, listen, welcome.catalog()))
         .with(servers)

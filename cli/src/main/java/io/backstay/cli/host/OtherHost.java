@@ -20,7 +20,7 @@ record OtherHost(String name, List<ServerRecord> servers) {
     GroupFile group = shell.group();
     if (!group.isOfFirstHost())
       throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, "this command must be run on the catalog's host")
+          Refusal.of(RefusalCode.WRONG_STATE, "this command must be run on the first host")
               .attempted(attempted)
               .next(
                   "to list the hosts from there: ssh %s backstay host list"

@@ -2,7 +2,7 @@ package io.backstay.cli.notify;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.client.status.DoctorReport;
+import io.backstay.host.group.ActiveRole;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.notify.Notification;
 import io.backstay.host.notify.Notifier;
@@ -12,7 +12,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -25,8 +24,8 @@ import picocli.CommandLine.Option;
     name = "notify",
     description =
         "Send a notification when 'backstay doctor' finds a problem, and again when the"
-            + " problem is resolved. The group checks every minute. Other hosts send notifications"
-            + " only while the first host does not answer.",
+            + " problem is resolved. The group checks every minute. Notifications come from the active host, which is the first host unless the catalog has several nodes. Other hosts send"
+            + " them only while they cannot reach the catalog. Each host has its own setting.",
     footer = {
       "  backstay notify set --command 'mail -s Backstay admin@example.com'",
       "  backstay notify set --webhook https://chat.example.com/hooks/x",
@@ -154,21 +153,15 @@ public final class NotifyCommands {
               group.group(),
               NotifySettings.read(shell.layout()),
               shell.time(),
-              () ->
-                  isOfAnotherHost(group)
-                      ? new DoctorReport(shell.time().now(), List.of(), List.of())
-                      : shell.localGroup().diagnose(Optional.empty()).report(Optional.empty()))
-          .run();
+              () -> shell.localGroup().diagnose(Optional.empty()).report(Optional.empty()))
+          .run(isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_TOLD);
       return 0;
     }
 
-    /**
-     * Notifications come from the first host. Other hosts notify only while the catalog is
-     * unreachable (rule N7).
-     */
-    private boolean isOfAnotherHost(GroupFile group) throws IOException, InterruptedException {
-      if (group.isOfFirstHost()) return false;
-      return shell.localGroup().client(group).servers().catalogAnswers();
+    /** The active host notifies, and so does each host that reaches no leader (rules N7, C14). */
+    private boolean isResponsible(GroupFile group) throws IOException, InterruptedException {
+      return ActiveRole.read(shell.layout(), group).isHere()
+          || !shell.localGroup().client(group).servers().catalogAnswers();
     }
   }
 }

@@ -21,8 +21,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A restore to a file on an operator's own machine (rule W12). No server runs there, so the command
- * itself writes the file, and there is no run.
+ * A restore in which the command itself writes the file, and there is no run: on an operator's own
+ * machine (rule W12), or on any host while Temporal is not available (rule C18).
  */
 record LocalRestore(Shell shell, FoundPoint point, String node, Path path) {
   RestoreEffect effect() throws IOException {

@@ -1,14 +1,23 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.convert.FileProgress;
 import io.backstay.client.connection.DryRunObstacles;
+import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.file.ImageFile;
+import io.backstay.client.point.DirectRestore;
 import io.backstay.client.point.InPlaceEffect;
 import io.backstay.client.point.RestoreEffect;
+import io.backstay.client.run.Completed;
+import io.backstay.host.group.GroupFile;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.Place;
 import io.backstay.workflow.Rate;
 import io.backstay.workflow.Restore;
@@ -92,6 +101,12 @@ public final class RestoreCommand extends VolumeCommand {
   private boolean detach;
 
   @Option(
+      names = "--direct",
+      description =
+          "With --to: restore straight from an archive, without Temporal and the catalog. This is the default while Temporal is not available. If the command is interrupted, repeat it.")
+  private boolean direct;
+
+  @Option(
       names = "--rate-limit",
       paramLabel = "RATE",
       description = "Maximum rate, such as 100MiB/s.")
@@ -101,11 +116,14 @@ public final class RestoreCommand extends VolumeCommand {
   public Integer call() throws Exception {
     WhichPoint which =
         point.which(shell); // Evaluated only once, so that "now" means the same moment everywhere.
+    if (direct && (where.inPlace || detach))
+      throw new IllegalArgumentException("--direct cannot be combined with --in-place or --detach");
     if (where.inPlace) return inPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
     input(which, where.to); // Validates the options.
     if (shell.group().isOfOperator() && where.to.startsWith("/")) return toThisMachine(which);
     String to = shell.group().place(where.to);
+    if (!dryRun && !detach && (direct || isWithoutRuns())) return withoutRun(which, to);
     if (dryRun || (overwrite && !yes)) {
       preview(
           shell.client().points().previewRestore(volume, which, archive, Place.parse("target", to)),
@@ -113,6 +131,53 @@ public final class RestoreCommand extends VolumeCommand {
       if (dryRun) return 0;
     }
     return run(input(which, to), RunPrinter.Stay.of(detach));
+  }
+
+  /** Whether no run can be started, because Temporal or its host is down. */
+  private boolean isWithoutRuns() throws RefusedException, IOException, InterruptedException {
+    try {
+      shell.client().runs().requireAvailable();
+      return false;
+    } catch (UnreachableException e) {
+      // While the first host is alive, it is the better place for a restore.
+      boolean isElsewhere =
+          e.getCause() instanceof NoOperatorKeyException && !shell.localGroup().isFirstHostLost();
+      if (isElsewhere) throw e;
+      return true;
+    }
+  }
+
+  /** Restores straight from an archive (rule C18). */
+  private int withoutRun(WhichPoint which, String to)
+      throws RefusedException, IOException, InterruptedException {
+    GroupFile group = shell.group();
+    Place place = Place.parse("target", to);
+    boolean isLocal = place.node().map(group.node()::equals).orElse(true);
+    if (overwrite && !isLocal)
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.UNREACHABLE,
+                  "data on another host can be overwritten only by a run, and Temporal is not available")
+              .attempted("restore %s to %s".formatted(volume, to))
+              .next("restore to a new file or an empty device, or run the command on that host"));
+    shell
+        .output()
+        .say(
+            (direct ? "" : "Temporal is not available. ")
+                + "This restore comes straight from an archive, and is not a durable run: if it is interrupted, repeat the command");
+    if (isLocal && (overwrite || !shell.localGroup().connection().operator().exist()))
+      return toFile(
+          which, Path.of(place.path()), shell.localGroup().prepareReading(volume, archive));
+    Restore.Result result;
+    try (FileProgress progress = new FileProgress(shell)) {
+      result =
+          new DirectRestore(shell.client().connection())
+              .run(
+                  input(which, to),
+                  report -> progress.at("restoring", report.bytesDone(), report.bytesTotal()));
+    }
+    shell.output().object(new Completed<>("", "", result), () -> ResultTexts.text(result));
+    return 0;
   }
 
   /** Prints the effect of a dry run, or else asks for confirmation. */
@@ -131,13 +196,16 @@ public final class RestoreCommand extends VolumeCommand {
     if (detach)
       throw new IllegalArgumentException(
           "--detach requires a target on a host of the group: HOST:/path");
+    return toFile(which, Path.of(where.to), archive);
+  }
+
+  /** This process writes the file itself. */
+  private int toFile(WhichPoint which, Path file, String from)
+      throws RefusedException, IOException, InterruptedException {
     LocalRestore restore =
         new LocalRestore(
-            shell,
-            shell.client().points().find(volume, which, archive),
-            shell.group().node(),
-            Path.of(where.to));
-    if (dryRun || (overwrite && !yes)) preview(restore.effect(), where.to);
+            shell, shell.client().points().find(volume, which, from), shell.group().node(), file);
+    if (dryRun || (overwrite && !yes)) preview(restore.effect(), file.toString());
     if (!dryRun)
       restore.run(
           overwrite ? ImageFile.Existing.REPLACE : ImageFile.Existing.REFUSE,

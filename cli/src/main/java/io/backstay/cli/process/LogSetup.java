@@ -68,6 +68,10 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
       for (String chatty : new String[] {"io.netty", "io.grpc", "io.temporal"}) {
         context.getLogger(chatty).setLevel(Level.WARN);
       }
+      // Ratis warns about every failed call. The catalog logs the changes that matter.
+      context
+          .getLogger("org.apache.ratis")
+          .setLevel(System.getenv("BACKSTAY_DEBUG") == null ? Level.ERROR : Level.INFO);
       // These quote each malformed request, so anybody could flood a gateway's log.
       for (String parser :
           new String[] {"org.eclipse.jetty.http", "org.eclipse.jetty.util.HostPort"}) {

@@ -6,6 +6,7 @@ import io.backstay.archive.PooledArchive;
 import io.backstay.archive.files.FileService;
 import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogKey;
+import io.backstay.catalog.CatalogNode;
 import io.backstay.catalog.CatalogService;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.IsalErasureCode;
@@ -155,7 +156,10 @@ public final class RoleProcess {
     return switch (config.role()) {
       case CATALOG -> {
         CatalogKey key = new CatalogKey(signer(), process.authority().authority());
-        yield new CatalogService(config.group(), directory, key, time, process.metrics());
+        CatalogService service =
+            new CatalogService(config.group(), directory, key, time, process.metrics());
+        yield new CatalogNode(
+            config.name(), service, directory, key, new ProcessSite(config, process), time);
       }
       case STORAGE ->
           new StorageService(
@@ -237,7 +241,7 @@ public final class RoleProcess {
         time,
         process.dialer(),
         process.servers(),
-        process.authority(),
+        process.records(),
         process.authority(),
         uses,
         new BufferPool(buffers(), Message.ImageChunk.RANGE_BYTES, devices::memory));

@@ -5,6 +5,7 @@ import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleRuns;
 import io.backstay.client.console.RunStarter;
 import io.backstay.client.console.TemporalLinks;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -16,6 +17,7 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -27,6 +29,7 @@ import io.backstay.worker.TemporalAccess;
 import io.backstay.worker.WorkerSettings;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -39,6 +42,8 @@ import org.slf4j.LoggerFactory;
 final class WorkerService implements RoleService {
   private static final Logger LOG = LoggerFactory.getLogger(WorkerService.class);
 
+  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+
   private final ServerConfig config;
   private final ServerProcess process;
   private final GivenCommands commands;
@@ -46,6 +51,15 @@ final class WorkerService implements RoleService {
   private Optional<BackstayWorker> worker = Optional.empty();
   private Optional<Runs> runs = Optional.empty();
   private Optional<ConsoleRuns> console = Optional.empty();
+  private volatile Assignment assignment;
+
+  /**
+   * The Temporal server that this process works for (rule C13).
+   *
+   * @param mismatch why it cannot: the group uses another server than this host's files name
+   */
+  private record Assignment(
+      String address, long generation, boolean isHere, Optional<String> mismatch) {}
 
   WorkerService(ServerConfig config, ServerProcess process, GivenCommands commands, Time time) {
     this.config = config;
@@ -63,6 +77,13 @@ final class WorkerService implements RoleService {
                 new IllegalArgumentException(
                     "the configuration of %s has no 'temporal' section, which is required for a worker"
                         .formatted(config.name())));
+    assignment = assignment(temporal);
+    process.workFor(assignment.generation());
+    time.fork("follow Temporal", () -> time.repeat(LOOK_EVERY, () -> stopIfMoved(temporal)));
+    if (assignment.mismatch().isPresent()) {
+      LOG.error("{}", assignment.mismatch().get());
+      return;
+    }
     WorkerSettings settings =
         WorkerSettings.of(access(temporal), temporal.namespace(), config.group());
     worker =
@@ -77,7 +98,47 @@ final class WorkerService implements RoleService {
                     connection, process.authority().authority(), config.node(), this::log),
                 temporal
                     .webOrigin()
+                    .filter(_ -> assignment.isHere())
                     .map(origin -> new TemporalLinks(origin, temporal.namespace()))));
+  }
+
+  private Assignment assignment(ServerConfig.Temporal temporal) {
+    Membership group = process.membership();
+    boolean isOwn = !temporal.plain() && temporal.cluster().isEmpty();
+    boolean isHere = group.activeNode().map(node -> node.node().equals(config.node())).orElse(true);
+    Optional<String> configured =
+        isOwn
+            ? Optional.empty()
+            : Optional.of(ActiveHost.place(temporal.address(), temporal.namespace()));
+    Optional<String> mismatch =
+        group
+            .active()
+            .map(ActiveHost::external)
+            .filter(wanted -> !wanted.equals(configured))
+            .map(wanted ->
+                "the group has moved to Temporal at %s; on %s, run: backstay temporal move"
+                    .formatted(wanted.orElse("its active host"), config.node()));
+    // This host's files know its own new address before the catalog does.
+    String address =
+        isOwn && !isHere ? group.temporalAddress(temporal.address()) : temporal.address();
+    return new Assignment(address, group.generation(), isHere, mismatch);
+  }
+
+  /** Nothing of an earlier generation may survive, so the supervisor starts a new process. */
+  private void stopIfMoved(ServerConfig.Temporal temporal) throws InterruptedException {
+    try {
+      // A worker that has never reached Temporal may have started from an outdated copy.
+      if (worker.flatMap(BackstayWorker::trouble).isPresent()) process.servers().catalog();
+    } catch (UnreachableException e) {
+      LOG.debug("the catalog cannot be reached: {}", e.getMessage());
+    }
+    Assignment now = assignment(temporal);
+    if (now.address().equals(assignment.address()) && now.generation() == assignment.generation())
+      return;
+    LOG.info(
+        "Temporal is now at {}, in generation {}; restarting", now.address(), now.generation());
+    process.stopFor(Optional.empty());
+    throw new InterruptedException();
   }
 
   /** The run has already started, so a failure here must not look like a refusal. */
@@ -91,9 +152,9 @@ final class WorkerService implements RoleService {
   }
 
   private TemporalAccess access(ServerConfig.Temporal temporal) {
-    if (temporal.plain()) return TemporalAccess.open(temporal.address());
+    if (temporal.plain()) return TemporalAccess.open(assignment.address());
     return new TemporalAccess(
-        temporal.address(),
+        assignment.address(),
         Optional.of(
             new TemporalAccess.Member(
                 Path.of(config.certificateFile()),
@@ -108,13 +169,19 @@ final class WorkerService implements RoleService {
   public Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException {
     CommandRights.requireRole(peer, command);
-    if (command instanceof Command.ForConsole request) return console.orElseThrow().answer(request);
+    if (command instanceof Command.ForConsole request)
+      return console
+          .orElseThrow(() ->
+              new RefusedException(
+                  RefusalCode.UNREACHABLE, assignment.mismatch().orElse("the worker is starting")))
+          .answer(request);
     if (command instanceof Command.DescribeWorker)
       return new Reply.WorkerFacts(
-          worker.flatMap(BackstayWorker::trouble),
+          assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::trouble)),
           worker.map(BackstayWorker::stuck).orElse(List.of()),
           worker.filter(BackstayWorker::reachesTemporal).isEmpty(),
-          worker.flatMap(BackstayWorker::newCopies));
+          worker.flatMap(BackstayWorker::newCopies),
+          Optional.of(assignment.generation()).filter(generation -> generation > 0));
     throw new RefusedException(
         RefusalCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
   }

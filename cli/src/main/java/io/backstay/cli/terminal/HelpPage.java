@@ -29,7 +29,7 @@ public final class HelpPage extends Help {
           new Section(
               "Schedules, copies and retention",
               "policy schedule retain replicate synchronize primary"),
-          new Section("Hosts and servers", "host join server operator kit notify log"),
+          new Section("Hosts and servers", "host join catalog server operator kit notify log"),
           new Section("Disks and repair", "disk object repair"),
           new Section("When something fails", "doctor recover heal kick target drill test raft"),
           new Section(

@@ -15,10 +15,18 @@ public interface Connection {
   /** The id of the group. */
   String group();
 
-  /** The server name of the catalog. */
+  /**
+   * The name of the first host's catalog node, for messages. Commands go to {@link
+   * Servers#CATALOG}.
+   */
   String catalogName();
 
   Servers servers();
+
+  /** Whether the catalog has several nodes, as far as is known without asking it. */
+  default boolean isReplicated() {
+    return false;
+  }
 
   /**
    * @throws UnreachableException if Temporal is not listening, or if there is no operator key

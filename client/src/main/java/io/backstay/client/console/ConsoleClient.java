@@ -17,6 +17,7 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -103,7 +104,7 @@ public record ConsoleClient(Connection connection) {
   public Token token(NewPass wanted) throws RefusedException, IOException, InterruptedException {
     Pass pass = pass(wanted, Pass.Use.SCRIPT);
     Signed signed = connection.signer().sign(Cbor.write(pass));
-    connection.servers().tell(connection.catalogName(), new Command.RecordPass(signed));
+    connection.servers().tell(Servers.CATALOG, new Command.RecordPass(signed));
     return new Token(new PassText.Token(signed, Optional.empty()).text(), pass);
   }
 
@@ -143,7 +144,7 @@ public record ConsoleClient(Connection connection) {
   public List<Pass> list() throws RefusedException, IOException, InterruptedException {
     return connection
         .servers()
-        .ask(connection.catalogName(), new Command.ListPasses(), Reply.Passes.class)
+        .ask(Servers.CATALOG, new Command.ListPasses(), Reply.Passes.class)
         .passes();
   }
 
@@ -163,16 +164,14 @@ public record ConsoleClient(Connection connection) {
           Refusal.of(RefusalCode.NOT_FOUND, "there is no pass '%s'".formatted(idOrName))
               .next("to see all passes: backstay console list"));
     for (String id : passes.isEmpty() ? List.of(idOrName) : passes.stream().map(Pass::id).toList())
-      connection
-          .servers()
-          .tell(connection.catalogName(), new Command.RevokePasses(Optional.of(id)));
+      connection.servers().tell(Servers.CATALOG, new Command.RevokePasses(Optional.of(id)));
     return new Revoked(passes);
   }
 
   /** Revokes every pass issued so far, including links that were not opened yet. */
   public Revoked revokeAll() throws RefusedException, IOException, InterruptedException {
     List<Pass> passes = list();
-    connection.servers().tell(connection.catalogName(), new Command.RevokePasses(Optional.empty()));
+    connection.servers().tell(Servers.CATALOG, new Command.RevokePasses(Optional.empty()));
     return new Revoked(passes);
   }
 }

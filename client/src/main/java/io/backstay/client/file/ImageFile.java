@@ -61,8 +61,9 @@ public final class ImageFile implements Closeable {
           Optional.of(
               Refusal.of(
                       RefusalCode.UNUSABLE_PATH,
-                      "on an operator's machine, the target must be a regular file")
-                  .next("choose a file, or a path on a host of the group: HOST:/path"));
+                      "without a server, the target must be a regular file")
+                  .next(
+                      "choose a file; with an operator's key, you can also restore to HOST:/path"));
     else if (!Files.isDirectory(path.getParent()))
       found =
           Optional.of(

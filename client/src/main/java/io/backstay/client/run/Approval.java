@@ -105,6 +105,6 @@ public final class Approval {
 
   private void tellCatalog(Command command)
       throws RefusedException, IOException, InterruptedException {
-    connection.servers().tell(connection.catalogName(), command);
+    connection.servers().tell(Servers.CATALOG, command);
   }
 }

@@ -5,12 +5,13 @@ import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.Partial;
 import io.backstay.client.connection.WaitingFor;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.Role;
 import io.backstay.model.StuckRun;
+import io.backstay.wire.Command;
 import io.backstay.wire.Command.Describe;
 import io.backstay.wire.Command.MayResume;
 import io.backstay.wire.Command.Watch;
@@ -37,12 +38,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 
 /** Starts, follows, approves and cancels runs: the executions of Backstay's workflows. */
 public final class RunClient {
 
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+
+  private static final Duration RECORD_MAX = Duration.ofSeconds(2);
+
+  /** Twice the usual time from the loss of the active host until Temporal serves again. */
+  private static final Duration MOVE_MAX = Duration.ofMinutes(2);
 
   private final Connection connection;
   private final Approval approval;
@@ -64,9 +71,48 @@ public final class RunClient {
       throws RefusedException, IOException, InterruptedException {
     RunInput<?> signed = input instanceof Restore.Input restore ? signed(restore) : input;
     approval.permitPaths(signed);
-    Started started = connection.runs().start(signed);
+    Started started = awaitTemporal().start(signed);
+    if (started.how() == Started.How.STARTED) keep(started.run());
     if (signed.needsGrant()) grant(started.run(), signed);
     return new RunHandle<>(connection, started, input.resultType());
+  }
+
+  /**
+   * Waits while Temporal moves to another host (rule C12). That happens only if the catalog has
+   * several nodes and a leader.
+   *
+   * @throws UnreachableException if Temporal is down and will not move, or if there is no key
+   */
+  private Runs awaitTemporal() throws IOException, InterruptedException {
+    long deadline = connection.time().nanos() + MOVE_MAX.toNanos();
+    while (true) {
+      try {
+        Runs runs = connection.runs();
+        // A frozen host accepts connections.
+        if (connection.isReplicated()) runs.requireServing();
+        return runs;
+      } catch (UnreachableException e) {
+        if (e.getCause() instanceof NoOperatorKeyException || !connection.isReplicated()) throw e;
+        if (connection.servers().catalog().isCopy() || connection.time().nanos() - deadline > 0)
+          throw e;
+        connection.time().sleep(LOOK_EVERY);
+      }
+    }
+  }
+
+  /** A restore must not wait for the catalog. If this fails, a worker records the run later. */
+  private void keep(RunKey run) throws InterruptedException {
+    Runnable recording =
+        () -> {
+          try {
+            connection.runs().keep(run, connection.servers());
+          } catch (RefusedException | IOException | RejectedExecutionException e) {
+            // The run has started nevertheless.
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          }
+        };
+    connection.time().forkAll("record the run", List.of(recording)).await(RECORD_MAX);
   }
 
   /** Signs the input, so that the restore can create its file without consulting the catalog. */
@@ -109,13 +155,40 @@ public final class RunClient {
    *
    * @throws RefusedException {@code not-found}
    */
-  public RunHandle<?> attach(String workflowId) throws RefusedException, UnreachableException {
-    RunKey run = connection.runs().find(workflowId);
+  public RunHandle<?> attach(String workflowId)
+      throws RefusedException, IOException, InterruptedException {
+    RunKey run = awaitRestart(workflowId);
     Class<?> result =
         RunType.named(connection.runs().type(run))
             .<Class<?>>map(RunType::result)
             .orElse(JsonNode.class);
     return new RunHandle<>(connection, new Started(run, Started.How.ATTACHED, ""), result);
+  }
+
+  /** Like {@link Runs#find}, but waits for a run that is about to be started again. */
+  private RunKey awaitRestart(String workflowId)
+      throws RefusedException, IOException, InterruptedException {
+    while (true) {
+      try {
+        return awaitTemporal().find(workflowId);
+      } catch (RefusedException e) {
+        if (!isListed(workflowId)) return connection.runs().find(workflowId);
+        connection.time().sleep(LOOK_EVERY);
+      }
+    }
+  }
+
+  private boolean isListed(String workflowId) throws InterruptedException {
+    try {
+      return connection
+          .servers()
+          .ask(Servers.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
+          .runs()
+          .stream()
+          .anyMatch(run -> run.workflowId().equals(workflowId) && !run.cancelled());
+    } catch (RefusedException | IOException e) {
+      return false;
+    }
   }
 
   /**
@@ -189,10 +262,32 @@ public final class RunClient {
    *
    * @throws RefusedException {@code not-found}
    */
-  public Ended cancel(String workflowId) throws RefusedException, UnreachableException {
-    RunKey run = connection.runs().find(workflowId);
-    connection.runs().cancel(run, "backstay run cancel");
-    return ended(run, "CANCELLING");
+  public Ended cancel(String workflowId)
+      throws RefusedException, UnreachableException, InterruptedException {
+    // The catalog first, so that the run stays cancelled if Temporal loses it (rule C1).
+    Optional<OpenRun> marked = markCancelled(workflowId);
+    try {
+      RunKey run = connection.runs().find(workflowId);
+      connection.runs().cancel(run, "backstay run cancel");
+      return ended(run, "CANCELLING");
+    } catch (RefusedException | UnreachableException e) {
+      if (marked.isEmpty()) throw e;
+      return new Ended(workflowId, "", "CANCELLING");
+    }
+  }
+
+  /** Empty if the catalog does not list the run, or cannot be reached. */
+  private Optional<OpenRun> markCancelled(String workflowId) throws InterruptedException {
+    try {
+      return connection
+          .servers()
+          .ask(Servers.CATALOG, new Command.CancelRun(workflowId), Reply.OpenRuns.class)
+          .runs()
+          .stream()
+          .findFirst();
+    } catch (RefusedException | IOException e) {
+      return Optional.empty();
+    }
   }
 
   /**
@@ -203,6 +298,11 @@ public final class RunClient {
    */
   public Ended awaitCancellation(Ended cancelled, Consumer<String> notes)
       throws UnreachableException, InterruptedException {
+    if (cancelled.runId().isEmpty()) {
+      notes.accept(
+          "  Temporal does not have the run now. The catalog has recorded the cancellation, and a worker will carry it out");
+      return cancelled;
+    }
     Runs runs = connection.runs();
     Servers servers = connection.servers();
     RunKey run = new RunKey(cancelled.workflowId(), cancelled.runId());
@@ -268,8 +368,7 @@ public final class RunClient {
   private static boolean isLeft(Servers servers, String operation, RunKey run)
       throws InterruptedException {
     try {
-      String catalog = servers.catalog().servers(Role.CATALOG).getFirst().name();
-      return servers.call(catalog, new MayResume(operation, run.runId()))
+      return servers.call(Servers.CATALOG, new MayResume(operation, run.runId()))
               instanceof Reply.Refused refused
           && refused.refusal().code() == RefusalCode.CANCELLED;
     } catch (IOException e) {
@@ -345,7 +444,7 @@ public final class RunClient {
    *
    * @throws UnreachableException if Temporal is down, or if there is no operator key
    */
-  public void requireAvailable() throws UnreachableException {
-    connection.runs();
+  public void requireAvailable() throws IOException, InterruptedException {
+    awaitTemporal();
   }
 }

@@ -1,6 +1,8 @@
 package io.backstay.client.run;
 
+import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.WaitingFor;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
@@ -30,11 +32,16 @@ final class RunFollower {
   private static final Duration TRY_AGAIN_AFTER = Duration.ofSeconds(1);
   private static final WaitingFor A_WORKER = new WaitingFor("a worker", "no worker answers");
 
-  private final Runs runs;
+  private final Connection connection;
   private final Servers servers;
   private final Time time;
   private final Duration askEvery;
   private final Consumer<RunProgress> progress;
+
+  /** The run as Temporal knows it now. It changes if the run is started again (rule C1). */
+  private volatile Started current;
+
+  private Optional<String> original = Optional.empty();
 
   /** The last known step of the run. Only the polling thread writes these fields. */
   private volatile Optional<RunStatus> status = Optional.empty();
@@ -44,11 +51,10 @@ final class RunFollower {
   /**
    * @param progress called on another thread
    */
-  RunFollower(
-      Runs runs, Servers servers, Time time, Duration askEvery, Consumer<RunProgress> progress) {
-    this.runs = runs;
-    this.servers = servers;
-    this.time = time;
+  RunFollower(Connection connection, Duration askEvery, Consumer<RunProgress> progress) {
+    this.connection = connection;
+    this.servers = connection.servers();
+    this.time = connection.time();
     this.askEvery = askEvery;
     this.progress = progress;
   }
@@ -56,27 +62,74 @@ final class RunFollower {
   /** Waits without a timeout, even while Temporal is down. */
   Outcome follow(Started started) throws InterruptedException {
     String id = started.run().workflowId();
+    current = started;
+    if (started.how() == Started.How.STARTED) original = Optional.of(started.run().runId());
     // Use two threads: the worker knows the current step but may take many seconds to answer, while
     // the server knows the progress.
-    Thread asking = repeat("status of " + id, () -> ask(started.run()));
+    Thread asking = repeat("status of " + id, () -> ask(current.run()));
+    Thread locating =
+        time.fork("find Temporal", () -> time.repeat(AWAIT_AT_ONCE, this::readCatalog));
     Thread watching = repeat("progress of " + id, () -> snapshot(id).ifPresent(progress));
     try {
       while (true) {
-        Optional<Outcome> outcome = await(started);
+        Optional<Outcome> outcome = await();
         if (outcome.isPresent()) return outcome.get();
       }
     } finally {
       asking.interrupt();
+      locating.interrupt();
       watching.interrupt();
       watching.join();
     }
   }
 
-  private Optional<Outcome> await(Started started) throws InterruptedException {
+  /** The connection learns from the catalog if Temporal has moved to another host (rule C12). */
+  private void readCatalog() throws InterruptedException {
     try {
-      return runs.await(started, AWAIT_AT_ONCE);
+      servers.catalog();
+    } catch (IOException | RejectedExecutionException e) {
+      // The run needs no catalog to be followed.
+    }
+  }
+
+  private Optional<Outcome> await() throws InterruptedException {
+    try {
+      Runs runs = connection.runs();
+      if (original.isEmpty()) original = runs.originalRunId(current.run());
+      return runs.await(current, AWAIT_AT_ONCE);
     } catch (UnreachableException e) {
       time.sleep(TRY_AGAIN_AFTER); // The other thread reports this error.
+      return findAgain();
+    }
+  }
+
+  /**
+   * Follows a run that Temporal has lost. Returns an outcome only if nobody will start it again.
+   */
+  private Optional<Outcome> findAgain() throws InterruptedException {
+    RunKey lost = current.run();
+    try {
+      Runs runs = connection.runs();
+      if (runs.originalRunId(lost).isPresent()) return Optional.empty();
+      // The catalog first: a run leaves its list only after Temporal has it.
+      String id = original.orElse(lost.runId());
+      Optional<OpenRun> listed =
+          servers
+              .ask(Servers.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
+              .runs()
+              .stream()
+              .filter(run -> run.originalRunId().equals(id))
+              .findFirst();
+      Optional<RunKey> next = runs.continuing(lost.workflowId(), id);
+      next.ifPresent(run -> current = new Started(run, current.how(), current.inputHash()));
+      if (next.isPresent() || listed.filter(run -> !run.cancelled()).isPresent())
+        return Optional.empty();
+      return Optional.of(
+          listed.isPresent()
+              ? new Outcome.Cancelled(lost, "cancelled")
+              : new Outcome.Terminated(
+                  lost, "Temporal has lost the run, and the catalog no longer lists it as open"));
+    } catch (IOException | RefusedException e) {
       return Optional.empty();
     }
   }
@@ -97,7 +150,8 @@ final class RunFollower {
     try {
       Optional<RunStatus> told = status(run);
       if (told.isPresent()) status = told;
-      trouble = isToldByServer(told) ? Optional.empty() : trouble(told, runs.waiting(run));
+      trouble =
+          isToldByServer(told) ? Optional.empty() : trouble(told, connection.runs().waiting(run));
     } catch (UnreachableException e) {
       trouble = Optional.of(WaitingFor.answerOf("Temporal", e));
     }
@@ -105,7 +159,7 @@ final class RunFollower {
 
   /** The status of the run's active child, if any (as in a recovery), else of the run itself. */
   private Optional<RunStatus> status(RunKey run) throws UnreachableException {
-    Optional<RunStatus> told = runs.status(run);
+    Optional<RunStatus> told = connection.runs().status(run);
     Optional<String> child = told.map(RunStatus::child);
     if (child.isEmpty()) return told;
     Optional<RunStatus> status = status(new RunKey(child.get(), ""));

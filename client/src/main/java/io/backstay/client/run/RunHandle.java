@@ -57,10 +57,7 @@ public final class RunHandle<R> {
    */
   public Completed<R> await(Duration interval, Consumer<RunProgress> progress)
       throws RefusedException, IOException, InterruptedException {
-    Outcome outcome =
-        new RunFollower(
-                connection.runs(), connection.servers(), connection.time(), interval, progress)
-            .follow(started);
+    Outcome outcome = new RunFollower(connection, interval, progress).follow(started);
     if (!(outcome instanceof Outcome.Completed done)) throw new RefusedException(refusal(outcome));
     return new Completed<>(done.run().workflowId(), done.run().runId(), done.as(type));
   }

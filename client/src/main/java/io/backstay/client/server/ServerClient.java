@@ -12,6 +12,7 @@ import io.backstay.model.Signed;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Command;
 import io.backstay.wire.Command.WriteServer;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -19,6 +20,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.DrainPreview;
 import io.backstay.workflow.Drain;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -27,10 +29,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 
 /** The group's servers and hosts as the catalog lists them. Does not start or stop processes. */
 public final class ServerClient {
+  /** A dead host must not delay each command for long. */
+  private static final Duration LOG_MAX = Duration.ofSeconds(2);
+
   private final Connection connection;
   private final Servers servers;
 
@@ -60,7 +66,7 @@ public final class ServerClient {
    */
   public Changed label(String server, Map<String, String> labels, List<String> removed)
       throws RefusedException, IOException, InterruptedException {
-    return change(servers, connection.catalogName(), server, ServerRecord.checked(labels), removed);
+    return change(servers, server, ServerRecord.checked(labels), removed);
   }
 
   /** Retries are needed because another client may change the server between our read and write. */
@@ -68,11 +74,11 @@ public final class ServerClient {
 
   /** Compare-and-set, so that concurrent changes are not lost. */
   static Changed change(
-      Servers servers, String catalog, String name, Map<String, String> given, List<String> removed)
+      Servers servers, String name, Map<String, String> given, List<String> removed)
       throws IOException, InterruptedException, RefusedException {
     for (int tries = 1; ; tries++) {
       Reply.CatalogRecords records =
-          servers.ask(catalog, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+          servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
       ServerRecord before = records.server(name).orElseThrow(() -> unknown(records, name));
       Map<String, String> labels = new TreeMap<>(before.labels());
       labels.putAll(given);
@@ -81,7 +87,7 @@ public final class ServerClient {
       Changed changed = new Changed(name, after.labels(), before.labels());
       if (after.equals(before)) return changed;
       Reply reply =
-          servers.call(catalog, new WriteServer(after, records.serverVersions().get(name)));
+          servers.call(Servers.CATALOG, new WriteServer(after, records.serverVersions().get(name)));
       boolean conflict =
           reply instanceof Reply.Refused refused
               && refused.refusal().code() == RefusalCode.VERSION_CONFLICT;
@@ -106,22 +112,22 @@ public final class ServerClient {
   public void readdress(ServerRecord moved)
       throws RefusedException, IOException, InterruptedException {
     long version = records().serverVersions().getOrDefault(moved.name(), 0L);
-    servers.tell(connection.catalogName(), new Command.WriteServer(moved, version));
+    servers.tell(Servers.CATALOG, new Command.WriteServer(moved, version));
   }
 
   /** Switches the group to the newest protocol. From then on, older servers are rejected. */
   public void finishUpgrade() throws RefusedException, IOException, InterruptedException {
-    String catalog = connection.catalogName();
     Reply.CatalogRecords records = records();
-    ServerRecord next = records.server(catalog).orElseThrow().withProtocol(Protocol.VERSION_MAX);
+    ServerRecord first = records.membership().first().orElseThrow();
+    long version = records.serverVersions().getOrDefault(first.name(), 0L);
     servers.tell(
-        catalog, new Command.WriteServer(next, records.serverVersions().getOrDefault(catalog, 0L)));
+        Servers.CATALOG,
+        new Command.WriteServer(first.withProtocol(Protocol.VERSION_MAX), version));
   }
 
   private Reply.CatalogRecords records()
       throws RefusedException, IOException, InterruptedException {
-    return servers.ask(
-        connection.catalogName(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    return servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
   }
 
   /** For each volume that depends on the server, the first step that a drain would take. */
@@ -150,7 +156,7 @@ public final class ServerClient {
    * @throws RefusedException if a volume or a schedule needs one of these servers
    */
   public void removeHost(String host) throws RefusedException, IOException, InterruptedException {
-    servers.tell(connection.catalogName(), new Command.RemoveHost(host));
+    servers.tell(Servers.CATALOG, new Command.RemoveHost(host));
   }
 
   /**
@@ -234,6 +240,7 @@ public final class ServerClient {
    * Debian package installation the catalog cannot write to its host's command log.
    */
   public void log(GivenCommand command) throws RefusedException, IOException, InterruptedException {
+    if (logOnNodes(command)) return;
     for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
       try {
         servers.tell(archive.name(), new Command.AddGivenCommand(command));
@@ -243,6 +250,44 @@ public final class ServerClient {
       }
     }
     servers.tell(connection.catalogName(), new Command.AddGivenCommand(command));
+  }
+
+  /**
+   * If the catalog has several nodes, logs a command on each of their hosts, so that the loss of
+   * one hides nothing (rule C14). Each such host has a worker, which keeps a log of its own.
+   *
+   * @return whether any other host has logged it
+   */
+  public boolean logOnNodes(GivenCommand command) throws IOException, InterruptedException {
+    Membership group = servers.catalog().membership();
+    if (!group.isReplicated()) return false;
+    AtomicBoolean isLogged = new AtomicBoolean();
+    List<Runnable> calls = new ArrayList<>();
+    for (ServerRecord node : group.nodes())
+      group.servers().stream()
+          .filter(one ->
+              one.role() == Role.WORKER
+                  && one.node().equals(node.node())
+                  && !one.node().equals(command.host()))
+          .findFirst()
+          .ifPresent(worker ->
+              calls.add(() -> {
+                if (logs(worker, command)) isLogged.set(true);
+              }));
+    connection.time().forkAll("log the command", calls).await(LOG_MAX);
+    return isLogged.get();
+  }
+
+  private boolean logs(ServerRecord worker, GivenCommand command) {
+    try {
+      return servers.call(worker.name(), new Command.AddGivenCommand(command))
+          instanceof Reply.Done;
+    } catch (IOException e) {
+      return false;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
   }
 
   /**

@@ -51,7 +51,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
       unknown.add(
           "which volumes exist: the catalog does not answer, and this host has no copy of the"
               + " catalog");
-    else if (report.notUp().containsKey(catalog))
+    else if (report.isCatalogAway(catalog))
       unknown.add(
           "whether volumes were added or changed since "
               + report.catalogConfirmed().get().truncatedTo(ChronoUnit.SECONDS));

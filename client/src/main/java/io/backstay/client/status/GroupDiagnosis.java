@@ -12,6 +12,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -52,9 +53,9 @@ record GroupDiagnosis(
     ServerProblems byServer = new ServerProblems(servers, hosts);
     Site site = new Site(first.restores(), byServer::starting);
     Condition itsRecord =
-        first.missing().containsKey(catalog)
+        first.missing().containsKey(catalog) && !servers.isReplicated()
             ? Condition.LOST
-            : byServer.silent().contains(catalog) ? Condition.AWAY : Condition.FINE;
+            : servers.isCatalogAway(catalog) ? Condition.AWAY : Condition.FINE;
     List<Evidence> evidence =
         records.stream()
             .map(record ->
@@ -72,7 +73,9 @@ record GroupDiagnosis(
     // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
     if (itsRecord == Condition.FINE && !byServer.isCatalogOld())
       unknown(problems.keySet()).forEach(one -> ofServers.add(one.problem()));
-    return host().isFirst()
+    // Without the first host, the commands are for any machine that has an operator's key.
+    boolean isFirstAway = servers.isReplicated() && byServer.silent().contains(catalog);
+    return host().isFirst() || isFirstAway
         ? new Result(ofServers, problems)
         : new Result(typed(ofServers), typed(problems));
   }
@@ -93,8 +96,7 @@ record GroupDiagnosis(
     // The volume may have been added after the catalog was read.
     Set<String> now = new TreeSet<>(known);
     Optional<Reply.CatalogRecords> records =
-        question.ask(
-            host().catalog().name(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+        question.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
     if (records.isEmpty()) return List.of();
     for (Signed signed : records.get().protections()) now.add(volume(signed));
     return UnknownVolume.of(now, heard.volumes());

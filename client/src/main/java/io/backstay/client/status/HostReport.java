@@ -1,6 +1,7 @@
 package io.backstay.client.status;
 
 import io.backstay.model.Names;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.time.Duration;
 import java.util.List;
@@ -49,6 +50,8 @@ public record HostReport(
             temporal.address(),
             "",
             temporal.namespace(),
-            isFirst && facts.processes().containsKey(HostFacts.TEMPORAL)));
+            group.stream()
+                    .anyMatch(server -> server.role() == Role.CATALOG && server.node().equals(node))
+                && facts.processes().containsKey(HostFacts.TEMPORAL)));
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.client.status.StatusReport.Volume;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
-import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.recovery.Way;
@@ -199,7 +198,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
   }
 
   private ServerRecord first() {
-    return catalog.servers(Role.CATALOG).getFirst();
+    return catalog.membership().first().orElseThrow();
   }
 
   private Optional<Path> directory(ServerRecord on) {

@@ -37,6 +37,7 @@ final class ServerProblems {
           Kind.ARCHIVE_AWAY,
           Kind.PROXY_AWAY,
           Kind.TEMPORAL_AWAY,
+          Kind.NODE_AWAY,
           Kind.WORKER_AWAY,
           Kind.GATEWAY_AWAY);
 
@@ -90,11 +91,22 @@ final class ServerProblems {
         silent.add(
             new Silent(
                 server.name(),
-                away(server.role()),
-                lost(server.role()),
+                isNode(server) ? Kind.NODE_AWAY : away(server.role()),
+                isNode(server) ? Kind.NODE_AWAY : lost(server.role()),
                 server.pid(),
                 server.since(),
                 server.trouble().orElse("it does not answer")));
+  }
+
+  /** Whether this is one of several catalog nodes, whose loss by itself stops nothing. */
+  private boolean isNode(StatusReport.Server server) {
+    return server.role() == Role.CATALOG
+        && (report.isReplicated() || !server.name().equals(local.catalog().name()));
+  }
+
+  /** Whether the group's own Temporal server moves between hosts (rule C12). */
+  private boolean isTemporalMobile() {
+    return report.isReplicated() && report.catalog().orElseThrow().externalTemporal().isEmpty();
   }
 
   private static Kind away(Role role) {
@@ -165,11 +177,19 @@ final class ServerProblems {
   private boolean isForeign(Silent one) {
     return one.name().equals(HostFacts.TEMPORAL)
         && local.isFirst()
-        && !report.temporal().embedded();
+        && !report.temporal().embedded()
+        && !isTemporalMobile();
   }
 
   /** The server's host; empty if it is this host. */
   private Optional<String> host(String server) {
+    if (server.equals(HostFacts.TEMPORAL) && isTemporalMobile())
+      return report.servers().stream()
+          .filter(one ->
+              one.node().equals(report.catalog().orElseThrow().activeHost())
+                  && !local.has(one.name()))
+          .map(one -> ServerRecord.hostOf(one.address()))
+          .findFirst();
     if (server.equals(HostFacts.TEMPORAL) && !local.isFirst())
       return Optional.of(local.catalog().host());
     return report.servers().stream()
@@ -182,6 +202,10 @@ final class ServerProblems {
   private Step startingAt(String host) {
     String start = "start host %1$s, then run: ssh %1$s backstay up".formatted(host);
     boolean isFirst = !local.isFirst() && host.equals(local.catalog().host());
+    if (isFirst && report.isReplicated())
+      return new Step.ByHand(
+          start
+              + ". If that host is permanently lost, run 'backstay kit restore' on another host with a catalog node, then invite a new host to replace it");
     return new Step.ByHand(
         isFirst
             ? start
@@ -343,6 +367,12 @@ final class ServerProblems {
         .flatMap(server -> server.pid().stream())
         .forEach(pid -> steps.add(new Step.Signal("KILL", pid)));
     steps.add(new Step.Up(List.of(catalog)));
+    Remedy remedy =
+        report.isReplicated()
+            ? Remedy.byHand(
+                "on %s, begin a new history from the newest copy: backstay catalog recover"
+                    .formatted(local.catalog().host()))
+            : new Remedy(Way.REPLACE, steps, "", "");
     return new Problem(
         Kind.CATALOG_OLD,
         Subject.server(catalog),
@@ -351,12 +381,13 @@ final class ServerProblems {
                 catalog,
                 others.stream().map(StatusReport.Server::name).collect(Collectors.joining(", ")),
                 words(others.getFirst())),
-        new Remedy(Way.REPLACE, steps, "", ""));
+        remedy);
   }
 
   private Problem otherHistory(StatusReport.Server server) {
     // A volume's data cannot be quarantined while clients are using it.
-    boolean keepsAside = server.role() == Role.ARCHIVE || server.role().isStateless();
+    boolean keepsAside =
+        server.role() == Role.ARCHIVE || server.role().isStateless() || isNode(server);
     return new Problem(
         Kind.OTHER_HISTORY,
         Subject.server(server.name()),

@@ -95,7 +95,7 @@ public final class StatusClient {
     StatusReport report = report();
     boolean isUnknown =
         volume.isPresent()
-            && !report.notUp().containsKey(connection.catalogName())
+            && !report.isCatalogAway(connection.catalogName())
             && report.volumes().stream().noneMatch(one -> one.name().equals(volume.get()));
     if (isUnknown) throw VolumeRecords.unknown(connection.servers().catalog(), volume.get());
     List<Problem> problems =
@@ -177,7 +177,7 @@ public final class StatusClient {
   }
 
   /**
-   * @param hasCatalog whether the host runs the catalog; operators run commands on that host
+   * @param hasCatalog whether this is the first host, which has a catalog node and the group's keys
    * @param away its servers that are currently unreachable
    * @param certificateDaysLeft days until the earliest certificate expiry; empty if no server
    *     responds

@@ -27,6 +27,7 @@ import java.util.stream.Stream;
  *
  * @param catalogConfirmed when the catalog last confirmed the list of volumes; empty if no copy of
  *     the catalog is available
+ * @param catalog present if the catalog has several nodes
  * @param operations running and waiting operations
  * @param protocol the version that the group uses (rule N12)
  * @param simulated the simulated failures
@@ -42,6 +43,7 @@ public record StatusReport(
     List<Server> servers,
     Temporal temporal,
     Optional<Instant> catalogConfirmed,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogStatus> catalog,
     List<Volume> volumes,
     List<CurrentOperation> operations,
     @JsonIgnore int protocol,
@@ -75,6 +77,7 @@ public record StatusReport(
         servers,
         temporal,
         catalogConfirmed,
+        catalog,
         volumes,
         operations,
         protocol,
@@ -92,6 +95,22 @@ public record StatusReport(
     if (temporal.state() != State.UP)
       reasons.put(HostFacts.TEMPORAL, temporal.trouble().orElse("down"));
     return reasons;
+  }
+
+  /** Whether the catalog has several voters, so that it can do without one of them. */
+  boolean isReplicated() {
+    return catalog.filter(CatalogStatus::isReplicated).isPresent();
+  }
+
+  /**
+   * Whether no node answers for the catalog.
+   *
+   * @param first name of the first host's node
+   */
+  public boolean isCatalogAway(String first) {
+    return catalog
+        .map(nodes -> nodes.leader().isEmpty())
+        .orElseGet(() -> notUp().containsKey(first));
   }
 
   /** Like {@link #notUp}, without Temporal. */

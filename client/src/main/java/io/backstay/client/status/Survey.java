@@ -16,8 +16,10 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
 import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.NobodyListensException;
+import io.backstay.wire.NodeFacts;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Recoverable;
 import io.backstay.wire.Reply;
@@ -37,6 +39,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Queries the state of all servers in parallel. The report is based solely on their responses. */
@@ -55,6 +58,7 @@ public final class Survey {
   private final Map<String, Reply> facts = new ConcurrentHashMap<>();
   private final Map<String, Reply.Volumes> volumes = new ConcurrentHashMap<>();
   private final SortedMap<String, Reply.WorkerFacts> workers = new ConcurrentSkipListMap<>();
+  private final Map<String, NodeFacts> nodes = new ConcurrentHashMap<>();
   private final Map<String, String> troubles = new ConcurrentHashMap<>();
 
   /** Servers with no process listening at their address. */
@@ -105,12 +109,13 @@ public final class Survey {
     elsewhere =
         known.stream()
             .flatMap(view -> view.servers().stream())
-            .filter(server -> !host.has(server.name()))
+            .filter(server -> !host.has(server.name()) && !group().hasRetired(server.name()))
             .toList();
+    Gate described = askAll(questionsToNodes());
     Gate others = askAll(elsewhere.stream().<Runnable>map(server -> () -> ask(server)).toList());
     Gate proven = askAll(questionsAboutProofs());
     long until = time.nanos() + ANSWER_MAX.toNanos();
-    for (Gate gate : List.of(answered, others, proven))
+    for (Gate gate : List.of(answered, others, proven, described))
       gate.await(Duration.ofNanos(Math.max(1, until - time.nanos())));
     if (!host.isFirst()) hearOfTemporal();
     endAnswers();
@@ -147,7 +152,33 @@ public final class Survey {
     }
     List<Problem> ofServers =
         pools.explain(blocked.explain(crashes.explain(diagnosis.ofServers())), records());
-    return servers.with(reports, Stream.concat(ofServers.stream(), runs().stream()).toList());
+    List<Problem> ofNodes =
+        servers
+            .catalog()
+            .map(status -> new NodeProblems(group(), status, nodes, servers).all())
+            .orElse(List.of());
+    // Without a leader, nothing else can be repaired.
+    Map<Boolean, List<Problem>> byUrgency =
+        ofNodes.stream().collect(Collectors.partitioningBy(Problem::blocksOtherRepairs));
+    return servers.with(
+        reports,
+        Stream.of(byUrgency.get(true), ofServers, byUrgency.get(false), runs())
+            .flatMap(List::stream)
+            .toList());
+  }
+
+  private Membership group() {
+    return known.map(CatalogView::membership).orElse(Membership.UNKNOWN);
+  }
+
+  private List<Runnable> questionsToNodes() {
+    if (group().nodes().size() < 2) return List.of();
+    return group().nodes().stream()
+        .<Runnable>map(node ->
+            () ->
+                CatalogClient.describe(asked, node.name())
+                    .ifPresent(own -> note(() -> nodes.put(node.name(), own))))
+        .toList();
   }
 
   /** Ignores late responses, so that the report is consistent. */
@@ -306,6 +337,9 @@ public final class Survey {
             .toList(),
         temporal(),
         known.map(CatalogView::confirmed),
+        Optional.of(group())
+            .filter(all -> all.nodes().size() > 1)
+            .map(all -> CatalogStatus.of(all, nodes)),
         List.of(),
         operations,
         known.map(view -> Protocol.inUse(view.servers())).orElse(Protocol.VERSION_MAX),
@@ -401,8 +435,11 @@ public final class Survey {
         facts.containsKey(HostFacts.TEMPORAL)
             ? StatusReport.State.UP
             : gone ? StatusReport.State.DOWN : StatusReport.State.UNKNOWN;
+    boolean hasMoved =
+        !place.address().isEmpty()
+            && group().active().filter(active -> active.external().isEmpty()).isPresent();
     return new StatusReport.Temporal(
-        place.address(),
+        hasMoved ? group().temporalAddress(place.address()) : place.address(),
         place.uiUrl(),
         pid,
         embedded,

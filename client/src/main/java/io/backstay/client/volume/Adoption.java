@@ -22,7 +22,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** Adds a volume back to the catalog, using the records that other servers still have. */
-record Adoption(Servers servers, String catalog, String volume) {
+record Adoption(Servers servers, String volume) {
   VolumeClient.Adopted run() throws RefusedException, IOException, InterruptedException {
     List<String> all = ServerAnswers.names(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     // Ignore unreachable servers: the others may have the same record or a newer one.
@@ -40,7 +40,7 @@ record Adoption(Servers servers, String catalog, String volume) {
             .max()
             .orElse(0);
     ProtectionRecord newest = newest(servers, found.servers());
-    servers.tell(catalog, new AdoptVolume(newest, epoch));
+    servers.tell(Servers.CATALOG, new AdoptVolume(newest, epoch));
     return new VolumeClient.Adopted(volume, newest.storage(), newest.copies(), found.servers());
   }
 

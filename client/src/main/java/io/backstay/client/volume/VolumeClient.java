@@ -157,7 +157,7 @@ public final class VolumeClient {
 
   /** Re-adds a volume to the catalog, using other servers' records. Those servers are unchanged. */
   public Adopted adopt(String volume) throws RefusedException, IOException, InterruptedException {
-    return new Adoption(servers, connection.catalogName(), volume).run();
+    return new Adoption(servers, volume).run();
   }
 
   /** What a run with this input would delete, and what would be kept. */

@@ -14,6 +14,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.security.KeyPair;
 import java.time.Duration;
@@ -206,7 +207,7 @@ public final class Passes implements AutoCloseable {
   private Optional<RefusalCode> send(Command command) {
     try {
       Optional<RefusalCode> refused =
-          connection.servers().call(connection.catalogName(), command) instanceof Reply.Refused no
+          connection.servers().call(Servers.CATALOG, command) instanceof Reply.Refused no
               ? Optional.of(no.refusal().code())
               : Optional.empty();
       if (refused.filter(code -> code.advice() == RefusalCode.Advice.RETRY).isEmpty())

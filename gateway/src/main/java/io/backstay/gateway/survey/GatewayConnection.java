@@ -89,10 +89,10 @@ public final class GatewayConnection implements Connection, Servers {
     }
   }
 
-  /** The catalog's record, or a stand-in until the catalog has answered once. */
+  /** The first host's node, or a stand-in until the catalog has answered once. */
   ServerRecord catalogServer() {
     return known
-        .flatMap(view -> view.servers(Role.CATALOG).stream().findFirst())
+        .flatMap(view -> view.membership().first())
         .orElseGet(() -> new ServerRecord("catalog", Role.CATALOG, "unknown", catalogAddress, ""));
   }
 

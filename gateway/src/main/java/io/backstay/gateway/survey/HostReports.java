@@ -54,7 +54,7 @@ public final class HostReports implements HostProbe {
             .toList();
     if (sender.role() == Role.OPERATOR) return !there.isEmpty();
     // The first host's report shapes most suggested commands. Its supervisor has an operator key.
-    return there.stream().noneMatch(server -> server.role() == Role.CATALOG)
+    return !node.equals(connection.catalogServer().node())
         && there.stream()
             .anyMatch(server -> server.name().equals(sender.name()) && server.speaksForHost(there));
   }

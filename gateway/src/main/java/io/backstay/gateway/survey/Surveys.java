@@ -167,7 +167,11 @@ public final class Surveys implements AutoCloseable {
     Optional<CatalogView> copy =
         catalog
             .get()
-            .filter(_ -> silent.contains(client.connection().catalogName()))
+            .filter(_ ->
+                latest
+                    .filter(
+                        result -> result.report().isCatalogAway(client.connection().catalogName()))
+                    .isPresent())
             .map(CatalogView::asCopy);
     return new ResponsiveServers(client.connection().servers(), copy, silent);
   }

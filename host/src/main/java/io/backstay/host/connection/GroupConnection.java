@@ -5,6 +5,7 @@ import io.backstay.client.GroupClient;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.device.FileDirectory;
+import io.backstay.host.group.ActiveRole;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
@@ -28,6 +29,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
@@ -38,6 +40,8 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.security.cert.X509Certificate;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 
 /** One command's connections to the group's servers and to Temporal, each opened on first use. */
@@ -50,7 +54,11 @@ public final class GroupConnection implements Group.Opening, Closeable {
   private Optional<NettyNetwork> network = Optional.empty();
   private Optional<GroupDialer> dialer = Optional.empty();
   private Optional<RemoteServers> servers = Optional.empty();
-  private Optional<Runs> runs = Optional.empty();
+
+  /** By address. A connection stays open after Temporal has moved, as other threads may use it. */
+  private final Map<String, Runs> runs = new HashMap<>();
+
+  private boolean hasLocated;
 
   public GroupConnection(Layout layout, Time time) {
     this(layout, time, Optional.empty());
@@ -171,6 +179,13 @@ public final class GroupConnection implements Group.Opening, Closeable {
     }
 
     @Override
+    public boolean isReplicated() {
+      synchronized (GroupConnection.this) {
+        return servers.map(RemoteServers::membership).filter(Membership::isReplicated).isPresent();
+      }
+    }
+
+    @Override
     public Runs runs() throws UnreachableException {
       return GroupConnection.this.runs(file);
     }
@@ -229,26 +244,34 @@ public final class GroupConnection implements Group.Opening, Closeable {
   @Override
   public synchronized Runs runs(GroupFile group) throws UnreachableException {
     requireKey(group);
-    if (runs.isEmpty()) {
-      GroupFile found = group.isOfOperator() ? following(group) : group;
-      GroupFile.TemporalPlace place = found.temporal();
+    GroupFile found = located(group);
+    GroupFile.TemporalPlace place = found.temporal();
+    if (!runs.containsKey(place.address())) {
       requireListener(place.address());
-      runs =
-          Optional.of(
-              Runs.connect(
-                  operator().temporal(layout, found), place.namespace(), group.group(), time));
+      runs.put(
+          place.address(),
+          Runs.connect(operator().temporal(layout, found), place.namespace(), group.group(), time));
     }
-    return runs.get();
+    return runs.get(place.address());
   }
 
   /**
-   * Looks up the catalog's current address. An operator's own host has no supervisor to notice an
-   * address change or a takeover (rules N6, N8).
+   * The group file with the present address of the group's own Temporal server (rule C3). The first
+   * call asks the catalog; later ones use the newest records that this connection has seen.
    */
-  private GroupFile following(GroupFile group) throws UnreachableException {
+  public synchronized GroupFile located(GroupFile group) throws UnreachableException {
     try {
-      Optional<ServerRecord> catalog = servers(group).catalog().server(group.catalog().name());
-      return catalog.map(group::following).orElse(group);
+      boolean isFixed =
+          !group.temporal().hasOwnCertificate()
+              || group.isOfFirstHost() && ActiveRole.read(layout, group).active().isEmpty();
+      if (isFixed) return group;
+      Servers asked = servers(group);
+      if (!hasLocated) asked.catalog();
+      hasLocated = true;
+      return group.with(
+          group
+              .temporal()
+              .at(servers.orElseThrow().membership().temporalAddress(group.temporal().address())));
     } catch (IOException e) {
       throw new UnreachableException(e.getMessage(), e);
     } catch (InterruptedException e) {
@@ -300,7 +323,7 @@ public final class GroupConnection implements Group.Opening, Closeable {
 
   @Override
   public synchronized void close() {
-    runs.ifPresent(Runs::close);
+    runs.values().forEach(Runs::close);
     servers.ifPresent(RemoteServers::close);
     network.ifPresent(NettyNetwork::close);
   }

@@ -4,6 +4,7 @@ import io.backstay.authority.WebCertificate;
 import io.backstay.client.status.Host;
 import io.backstay.client.status.HostFacts;
 import io.backstay.client.status.HostProbe;
+import io.backstay.host.group.ActiveRole;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFiles;
@@ -36,7 +37,11 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
         group.isOfFirstHost(),
         group.catalog(),
         group.servers(),
-        new Host.Temporal(place.address(), place.uiUrl(), place.namespace(), place.embedded()));
+        new Host.Temporal(
+            place.address(),
+            runsTemporal() ? place.uiUrl() : "",
+            place.namespace(),
+            runsTemporal()));
   }
 
   @Override
@@ -44,6 +49,7 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
     ProcessTable table = ProcessTable.ofThisMachine();
     Map<String, HostFacts.LocalProcess> processes = new TreeMap<>();
     for (String name : Member.stopOrder(group)) processes.put(name, process(table, name, now));
+    if (!runsTemporal()) processes.remove(Member.TEMPORAL);
     processes.put(Member.SUPERVISOR, process(table, Member.SUPERVISOR, now));
     processes.put(HostFacts.UPKEEP, process(table, HostFacts.UPKEEP, Optional.empty(), now));
     LostServers lost = LostServers.find(layout, group);
@@ -59,6 +65,14 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
         new GroupFiles(layout).broken(),
         List.copyOf(new MisusedInvitations(layout).hosts()),
         layout.restores().toString());
+  }
+
+  private boolean runsTemporal() {
+    try {
+      return ActiveRole.read(layout, group).runsTemporal();
+    } catch (IOException e) {
+      return group.temporal().embedded();
+    }
   }
 
   private HostFacts.LocalProcess process(ProcessTable table, String name, Instant now) {

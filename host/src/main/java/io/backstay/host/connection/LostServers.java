@@ -27,7 +27,7 @@ public final class LostServers {
   }
 
   public static LostServers find(Layout layout, GroupFile group) throws IOException {
-    LostServers lost = new LostServers(group.catalog().name());
+    LostServers lost = new LostServers(group.ownNode().orElseGet(group::catalog).name());
     Optional<LostCatalog.Lost> files = new LostCatalog(layout, group).look();
     if (files.isPresent()) {
       boolean wasMounted = new ServerDirectory(layout, lost.catalog).wasMounted();

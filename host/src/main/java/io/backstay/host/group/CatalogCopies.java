@@ -1,19 +1,26 @@
 package io.backstay.host.group;
 
+import io.backstay.authority.Authority;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.CatalogMark;
+import io.backstay.model.NodeList;
+import io.backstay.model.RefusedException;
 import io.backstay.server.CatalogCopy;
+import io.backstay.wire.CatalogProof;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The copies of the catalog's records on this host. Each server has one, and so does the operator
@@ -22,6 +29,8 @@ import java.util.stream.Stream;
  * @param group id of the group, because a directory may contain another group's files
  */
 public record CatalogCopies(Layout layout, String group) {
+  private static final Logger LOG = LoggerFactory.getLogger(CatalogCopies.class);
+
   /** A copy that can be read. */
   public record Found(Path file, CatalogCopy copy) {
     public CatalogMark mark() {
@@ -55,11 +64,55 @@ public record CatalogCopies(Layout layout, String group) {
    * revision numbers just because it took part in a rehearsal (rule J5).
    */
   public Optional<Found> newest() throws IOException {
+    return newest(all());
+  }
+
+  /** Like {@link #newest()}, among the copies that a node of the catalog has signed (rule C4). */
+  public Optional<Found> newestProven() throws IOException {
+    return newestProven(Authority.load(group, layout.authority().resolve("ca.crt")));
+  }
+
+  public Optional<Found> newestProven(Authority authority) throws IOException {
+    List<Found> all = all();
+    List<CatalogCopy> proven = proven(all.stream().map(Found::copy).toList(), authority);
+    return newest(all.stream().filter(found -> proven.contains(found.copy())).toList());
+  }
+
+  /**
+   * Those of the copies that are unaltered, and signed by a node in the newest list that any of
+   * them contains. A removed node therefore cannot vouch for a copy with an older list.
+   */
+  public static List<CatalogCopy> proven(Collection<CatalogCopy> copies, Authority authority) {
+    Optional<NodeList> nodes = Optional.empty();
+    for (CatalogCopy copy : copies) {
+      try {
+        nodes = authority.newerNodes(nodes, copy.records().nodes());
+      } catch (RefusedException e) {
+        // The check below rejects this copy, or disregards its list.
+      }
+    }
+    List<CatalogCopy> proven = new ArrayList<>();
+    for (CatalogCopy copy : copies) {
+      try {
+        authority.verifyCatalog(copy.records(), CatalogProof.of(copy.records()), nodes);
+        proven.add(copy);
+      } catch (RefusedException e) {
+        LOG.debug("a copy of the catalog is not used: {}", e.getMessage());
+      }
+    }
+    return proven;
+  }
+
+  private List<Found> all() throws IOException {
     List<Found> copies = new ArrayList<>();
     for (Path copy : files())
       CatalogCopy.load(FileDirectory.at(copy.getParent()))
           .filter(read -> read.records().group().equals(group))
           .ifPresent(read -> copies.add(new Found(copy, read)));
+    return copies;
+  }
+
+  private static Optional<Found> newest(List<Found> copies) {
     Map<String, List<Found>> histories =
         copies.stream().collect(Collectors.groupingBy(copy -> copy.mark().history().id()));
     return histories.values().stream()

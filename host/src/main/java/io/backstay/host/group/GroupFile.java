@@ -3,12 +3,12 @@ package io.backstay.host.group;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.device.SmallFile;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.Names;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
-import io.backstay.net.HostPort;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.net.URI;
@@ -63,7 +63,7 @@ public record GroupFile(
    * @param address host:port of the frontend (gRPC)
    * @param uiUrl URL of the web UI, with a path that only the operator knows; empty for an external
    *     server
-   * @param embedded whether the supervisor runs it
+   * @param embedded whether the supervisor runs it while this is the active host
    * @param closed whether connecting requires a group member's certificate
    * @param cluster the host name in an external cluster's certificate, which is issued by a
    *     different CA; empty for the group's own server
@@ -104,7 +104,8 @@ public record GroupFile(
           .map(url -> url.getScheme() + "://" + url.getRawAuthority());
     }
 
-    boolean hasOwnCertificate() {
+    /** Whether the group runs this server itself. */
+    public boolean hasOwnCertificate() {
       return closed && cluster.isEmpty();
     }
 
@@ -115,6 +116,18 @@ public record GroupFile(
     /** This Temporal server as seen from a host that does not run it. */
     public TemporalPlace elsewhere() {
       return new TemporalPlace(address, "", namespace, false, closed, cluster, payloadKey);
+    }
+
+    /** This Temporal server at another address. */
+    public TemporalPlace at(String newAddress) {
+      return new TemporalPlace(newAddress, uiUrl, namespace, embedded, closed, cluster, payloadKey);
+    }
+
+    /** See {@link ActiveHost#external}. */
+    public Optional<String> external() {
+      return hasOwnCertificate()
+          ? Optional.empty()
+          : Optional.of(ActiveHost.place(address, namespace));
     }
 
     /** Describes a second Temporal server that runs alongside this one, without a web UI. */
@@ -144,9 +157,14 @@ public record GroupFile(
     return servers.stream().filter(server -> server.role() == role).toList();
   }
 
-  /** The catalog server, which may be on this host or another. */
+  /** The first host's catalog node, which may be on this host or another. */
   public ServerRecord catalog() {
     return hosts.flatMap(Hosts::catalog).orElseGet(() -> servers(Role.CATALOG).getFirst());
+  }
+
+  /** This host's catalog node, if it has one. */
+  public Optional<ServerRecord> ownNode() {
+    return servers(Role.CATALOG).stream().findFirst();
   }
 
   /** Whether this is an operator's own host, which has keys but no servers (rule N4). */
@@ -155,8 +173,9 @@ public record GroupFile(
   }
 
   /**
-   * Whether the group was created on this host. Only this first host has the catalog, the
-   * certificate authority and the operator's keys.
+   * Whether this is the first host: the one with the certificate authority and the operator's keys.
+   * It always has a catalog node. It is where the group was created, unless 'kit restore' has moved
+   * that role.
    */
   public boolean isOfFirstHost() {
     return hosts.flatMap(Hosts::catalog).isEmpty();
@@ -229,21 +248,26 @@ public record GroupFile(
         joined.consoles());
   }
 
+  /** This host's group file when the first host is that of this node (rules N6, C16). */
+  public GroupFile following(ServerRecord firstNode) {
+    return with(hosts.orElseThrow().following(firstNode));
+  }
+
   /**
-   * A joined host's group file after the catalog's address has changed (rule N6). The group's own
-   * Temporal server moves with the catalog.
+   * The group file after this host, which has a catalog node, has become the first host.
+   *
+   * @param former the previous first host's file
+   * @param others names of the servers on other hosts
    */
-  public GroupFile following(ServerRecord catalog) {
-    TemporalPlace place = temporal;
-    if (place.hasOwnCertificate())
-      place =
-          new TemporalPlace(
-              new HostPort(catalog.host(), port(place.address())).toString(),
-              "",
-              place.namespace(),
-              false,
-              true);
-    return with(place).with(hosts.orElseThrow().following(catalog));
+  public GroupFile succeeding(GroupFile former, Set<String> others) throws RefusedException {
+    Hosts own = hosts.orElseThrow();
+    Set<String> given = new TreeSet<>(former.taken());
+    given.addAll(others);
+    former.servers.forEach(server -> given.add(server.name()));
+    servers.forEach(server -> given.remove(server.name()));
+    return with(
+        Hosts.first(own.address(), own.listen(), former.hosts.orElseThrow().invitationPort())
+            .giving(given));
   }
 
   /** A copy with the given host name; all servers get the announced address. */

@@ -9,6 +9,8 @@ import io.backstay.net.HostPort;
 import io.backstay.worker.TemporalAccess;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Objects;
@@ -24,8 +26,7 @@ import java.util.TreeSet;
  *     because on Debian a host's own name resolves to loopback
  * @param invitationPort port that accepts join requests; 0 on a joined host
  * @param given all server names assigned to other hosts so far; this host never uses them
- * @param catalog the catalog server, if it is on another host; empty on the first host, which has
- *     the catalog and the CA
+ * @param catalog the first host's catalog node; empty on the first host itself
  */
 public record Hosts(
     String address,
@@ -116,6 +117,17 @@ public record Hosts(
   public static List<Integer> freePorts(int count, Set<Integer> taken) throws IOException {
     return Ports.open(
         count, port -> port >= Ports.JOINED_FIRST && !taken.contains(port) && Ports.free(port));
+  }
+
+  /** Whether a server of this host could listen on this port now. */
+  public boolean isFree(int port) {
+    try (ServerSocket socket = new ServerSocket()) {
+      socket.setReuseAddress(true);
+      socket.bind(new InetSocketAddress(listen, port));
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** For example, "h1:17700". */

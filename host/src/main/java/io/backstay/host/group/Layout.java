@@ -2,6 +2,7 @@ package io.backstay.host.group;
 
 import io.backstay.host.failure.SimulatedFailures;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,6 +85,11 @@ public record Layout(Path directory) {
     return servers().resolve(server);
   }
 
+  /** The files of a catalog node. */
+  public Path catalog(String node) {
+    return serverDirectory(node).resolve(Role.CATALOG.word());
+  }
+
   /** Restores may create files under this directory without an operator's signature (rule K5). */
   public Path restores() {
     return directory.resolve("restores");
@@ -106,6 +112,11 @@ public record Layout(Path directory) {
   /** The version of the only build that may open {@link #temporalState()}. */
   public Path temporalVersion() {
     return temporalBuild().resolve("version");
+  }
+
+  /** The generation that {@link #temporalState()} belongs to; missing for generation 0. */
+  public Path temporalGeneration() {
+    return temporalBuild().resolve("generation");
   }
 
   /** The path of the Temporal build that may open the state file. */

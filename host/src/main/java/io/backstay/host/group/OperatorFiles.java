@@ -56,10 +56,10 @@ public record OperatorFiles(String name, Path certificate, Path key, Path ca, Si
    * read-only access.
    */
   public static OperatorFiles ofServer(Layout layout, GroupFile group) {
-    // A gateway's certificate allows the least.
+    // A gateway's certificate allows the least, and a catalog node may be removed at any time.
     ServerRecord server =
         group.servers().stream()
-            .filter(one -> one.role() != Role.GATEWAY)
+            .filter(one -> one.role() != Role.GATEWAY && one.role() != Role.CATALOG)
             .findFirst()
             .orElse(group.servers().getFirst());
     return ofServer(layout, server.name());

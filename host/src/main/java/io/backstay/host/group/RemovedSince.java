@@ -1,9 +1,10 @@
 package io.backstay.host.group;
 
+import io.backstay.authority.Authority;
+import io.backstay.authority.Pem;
 import io.backstay.catalog.CatalogService;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.server.CatalogCopy;
@@ -38,7 +39,7 @@ public record RemovedSince(
 
   public static RemovedSince find(Layout layout, RecoveryKit kit) throws IOException {
     Optional<CatalogCopy> then = kit.catalog();
-    Optional<CatalogCopy> now = newest(layout, group(kit));
+    Optional<CatalogCopy> now = newest(layout, group(kit), authority(kit));
     if (now.isEmpty() || revision(then) >= revision(now))
       return new RemovedSince(
           then.map(CatalogCopy::confirmed).orElse(kit.made()), true, List.of(), List.of());
@@ -55,9 +56,12 @@ public record RemovedSince(
   }
 
   /** The newest records: from the catalog's own files if they exist, else from other servers. */
-  private static Optional<CatalogCopy> newest(Layout layout, GroupFile group) throws IOException {
+  private static Optional<CatalogCopy> newest(Layout layout, GroupFile group, Authority authority)
+      throws IOException {
     Optional<CatalogCopy> copy =
-        new CatalogCopies(layout, group.group()).newest().map(CatalogCopies.Found::copy);
+        new CatalogCopies(layout, group.group())
+            .newestProven(authority)
+            .map(CatalogCopies.Found::copy);
     return Stream.of(copy, ofCatalog(layout, group))
         .flatMap(Optional::stream)
         .max(Comparator.comparingLong(one -> one.records().mark().revision()));
@@ -65,7 +69,7 @@ public record RemovedSince(
 
   private static Optional<CatalogCopy> ofCatalog(Layout layout, GroupFile group)
       throws IOException {
-    Path own = layout.serverDirectory(group.catalog().name()).resolve(Role.CATALOG.word());
+    Path own = layout.catalog(group.catalog().name());
     if (!Files.isDirectory(own)) return Optional.empty();
     Instant written = Files.getLastModifiedTime(own).toInstant();
     try {
@@ -95,6 +99,11 @@ public record RemovedSince(
       for (Signed signed : copy.get().records().protections())
         names.add(Cbor.volume(signed).volume());
     return names;
+  }
+
+  private static Authority authority(RecoveryKit kit) throws IOException {
+    return new Authority(
+        kit.group(), Pem.certificate(kit.files().get("ca/ca.crt"), "the kit's ca.crt"));
   }
 
   private static GroupFile group(RecoveryKit kit) throws IOException {

@@ -53,6 +53,8 @@ public final class ServerDirectory {
           KitCopies.FILE,
           OperatorKeys.FILE,
           ServerProcess.TEMPORAL_MEMBERS,
+          ServerProcess.ACTIVE_HOST,
+          ServerProcess.INVITATION,
           SignsOfLife.FILE,
           SignsOfLife.COPY);
 

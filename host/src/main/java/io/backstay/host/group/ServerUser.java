@@ -71,7 +71,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
           || (!needsRoot(server.role()) && user.reaches(layout.serverDirectory(server.name()))))
         servers.add(server.name());
     // Temporal runs as the same user as the catalog, because it reads the catalog's member list.
-    if (group.temporal().embedded() && servers.contains(group.catalog().name()))
+    if (group.temporal().embedded() && servers.contains(group.ownNode().orElseThrow().name()))
       servers.add(Member.TEMPORAL);
     return user;
   }
@@ -195,6 +195,9 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     List<Path> files = new ArrayList<>(List.of(directory.toRealPath(), layout.ownLogs(name)));
     for (String ending : List.of(".crt", ".key", "-signing.crt", "-signing.key"))
       files.add(layout.certificates().resolve(name + ending));
+    // A node renews Temporal's certificate, even while Temporal runs on another host.
+    if (servers.contains(Member.TEMPORAL) && name.equals(group.ownNode().orElseThrow().name()))
+      files.add(layout.certificates().resolve(Member.TEMPORAL + ".crt"));
     files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
     give(isOwned ? NAME : ROOT, files);
     if (!isOwned) return member.command();

@@ -61,7 +61,7 @@ public final class Setup implements Closeable {
     layout.make();
     GroupFile group = layout.exists() ? existing(options) : choose(options);
     pools.create(group, time);
-    group = withConsoles(group, options.console());
+    group = withStandbyTemporal(withConsoles(group, options.console()));
     Path caFile =
         group.isOfFirstHost() ? certificates(group) : layout.authority().resolve("ca.crt");
     if (group.temporal().embedded()) group = TemporalServer.configure(layout, group);
@@ -303,16 +303,10 @@ public final class Setup implements Closeable {
     }
   }
 
-  /**
-   * Writes the catalog's new address to a joined host's files (rule N6).
-   *
-   * @param catalog the catalog server's own record
-   */
-  public void follow(GroupFile group, ServerRecord catalog) throws IOException {
-    GroupFile moved = group.following(catalog);
+  /** Writes the first host's node, which is new or has a new address, to this host's files. */
+  public void follow(GroupFile group, ServerRecord firstNode) throws IOException {
+    GroupFile moved = group.following(firstNode);
     readdress(moved);
-    for (ServerRecord server : moved.servers())
-      configuration(moved, server, layout.authority().resolve("ca.crt"), Optional.empty());
     moved.write(layout);
   }
 
@@ -332,6 +326,28 @@ public final class Setup implements Closeable {
                 .with(seated(seats, group.node(), group.hosts(), ports, options.labels())));
     grown.write(layout);
     return grown;
+  }
+
+  /** A joined host that has a catalog node must be ready to run the group's Temporal server. */
+  private GroupFile withStandbyTemporal(GroupFile group) throws IOException {
+    GroupFile.TemporalPlace place = group.temporal();
+    if (group.isOfFirstHost()
+        || group.ownNode().isEmpty()
+        || place.embedded()
+        || !place.hasOwnCertificate()) return group;
+    Set<Integer> own = group.ports();
+    IntPredicate usable = port -> !own.contains(port) && free.test(port);
+    Optional<Integer> port = rootPort(usable);
+    String ui =
+        "http://"
+            + GroupFile.LOOPBACK
+            + (port.isPresent() ? port.get() : claim(1, usable).getFirst());
+    GroupFile changed =
+        group.with(
+            new GroupFile.TemporalPlace(place.address(), ui, place.namespace(), true)
+                .announced(group.hosts().orElseThrow()));
+    changed.write(layout);
+    return changed;
   }
 
   /** Gives each new gateway a loopback port, and applies the options. */

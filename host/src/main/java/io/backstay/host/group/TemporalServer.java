@@ -85,7 +85,9 @@ public final class TemporalServer {
         closed.temporal(),
         closed.hosts().map(hosts -> hosts.listening(address)).orElse(address),
         member,
-        layout.serverDirectory(group.catalog().name()).resolve(ServerProcess.TEMPORAL_MEMBERS));
+        layout
+            .serverDirectory(group.ownNode().orElseThrow().name())
+            .resolve(ServerProcess.TEMPORAL_MEMBERS));
     return closed;
   }
 

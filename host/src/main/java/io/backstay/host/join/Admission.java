@@ -5,11 +5,14 @@ import io.backstay.authority.Pem;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Hosts;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.Member;
 import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.group.NodeLists;
 import io.backstay.host.group.Operators;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.Group;
+import io.backstay.model.NodeList;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -23,12 +26,14 @@ import io.backstay.server.OperatorKeys;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
+import io.backstay.worker.TemporalAccess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.PublicKey;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -47,6 +52,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Admission {
   private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+  private static final String SIGNING = "-signing";
   private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
 
   private final Layout layout;
@@ -111,9 +117,19 @@ public final class Admission {
     }
     Map<String, String> unreached = unreached(group, own);
     if (unreached.isEmpty()) {
+      Servers servers = connection.servers(group);
       for (ServerRecord server : own)
-        write(
-            connection.servers(group), group, server.withKey(PeerUri.key(keys.get(server.name()))));
+        write(servers, server.withKey(PeerUri.key(keys.get(server.name()))));
+      for (ServerRecord node : own)
+        if (node.role() == Role.CATALOG)
+          new NodeLists(layout, group)
+              .enrol(
+                  servers,
+                  new NodeList.Node(
+                      node.name(),
+                      true,
+                      PeerUri.key(keys.get(node.name() + SIGNING)),
+                      PeerUri.key(keys.get(Member.TEMPORAL))));
       // Cache the catalog, so that this host can find its successor after a takeover.
       connection.servers(group).catalog();
       invitation.joined(time.now()).write(layout);
@@ -146,11 +162,29 @@ public final class Admission {
     if (!invitation.servers().keySet().equals(request.servers().keySet()))
       throw refused("this invitation was issued for a different set of servers");
     Map<String, PublicKey> keys = new TreeMap<>();
-    for (var server : request.servers().entrySet())
-      keys.put(
-          server.getKey(),
-          CertificateRequest.key(Base64.getDecoder().decode(server.getValue().request())));
+    for (var server : request.servers().entrySet()) {
+      keys.put(server.getKey(), key(server.getValue().request()));
+      if (invitation.servers().get(server.getKey()) != Role.CATALOG) continue;
+      JoinRequest.NodeKeys node =
+          server.getValue().node().orElseThrow(() -> refused("a catalog node needs a signing key"));
+      keys.put(server.getKey() + SIGNING, key(node.signing()));
+      keys.put(Member.TEMPORAL, key(node.temporal()));
+    }
     return keys;
+  }
+
+  private static PublicKey key(String request) throws IOException {
+    return CertificateRequest.key(Base64.getDecoder().decode(request));
+  }
+
+  private static X509Certificate certify(
+      CertificateAuthority authority, Invitation invitation, String name, PublicKey key)
+      throws IOException {
+    if (name.equals(Member.TEMPORAL))
+      return authority.certify(name, Role.OPERATOR, key, TemporalAccess.SERVER_NAME);
+    if (name.endsWith(SIGNING))
+      return authority.certifySigning(name.substring(0, name.length() - SIGNING.length()), key);
+    return authority.certify(name, invitation.servers().get(name), key, invitation.address());
   }
 
   /**
@@ -200,14 +234,7 @@ public final class Admission {
     Map<String, String> certificates = new TreeMap<>();
     for (var key : keys.entrySet())
       certificates.put(
-          key.getKey(),
-          text(
-              Pem.of(
-                  authority.certify(
-                      key.getKey(),
-                      invitation.servers().get(key.getKey()),
-                      key.getValue(),
-                      invitation.address()))));
+          key.getKey(), text(Pem.of(certify(authority, invitation, key.getKey(), key.getValue()))));
     KitKey kitKey = KitKey.read(layout.directory()).orElseThrow();
     return new JoinAnswer.Welcome(
         group.group(),
@@ -246,20 +273,25 @@ public final class Admission {
     return unreached;
   }
 
-  private static void write(Servers servers, GroupFile group, ServerRecord joined)
+  private static void write(Servers servers, ServerRecord joined)
       throws IOException, InterruptedException, RefusedException {
-    String catalog = group.catalog().name();
     Reply.CatalogRecords records =
-        servers.ask(catalog, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+        servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
     Optional<ServerRecord> former = records.server(joined.name());
-    // A host that is invited again keeps its labels, unless the invitation specifies labels.
+    // A host that is invited again keeps its labels, unless the invitation specifies labels. Its
+    // new
+    // servers get those of its other servers.
     ServerRecord server =
         former
+            .or(() ->
+                records.servers().stream()
+                    .filter(other -> other.node().equals(joined.node()))
+                    .findFirst())
             .filter(_ -> joined.labels().isEmpty())
             .map(serverRecord -> joined.withLabels(serverRecord.labels()))
             .orElse(joined);
     if (former.equals(Optional.of(server))) return;
     long version = records.serverVersions().getOrDefault(server.name(), 0L);
-    servers.tell(catalog, new Command.WriteServer(server, version));
+    servers.tell(Servers.CATALOG, new Command.WriteServer(server, version));
   }
 }

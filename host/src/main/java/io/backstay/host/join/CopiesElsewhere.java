@@ -7,13 +7,10 @@ import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
 import io.backstay.host.kit.RecoveryKit;
-import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.Signed;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
-import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -21,12 +18,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -66,7 +62,7 @@ public final class CopiesElsewhere {
       Optional<CatalogCopy> here = newestIn(into, kit.group());
       List<CatalogCopy> copies = new ArrayList<>(copies(new Layout(keys), kit.catalog().get()));
       Authority authority = authority(new Layout(keys), kit.group());
-      nextTo(kitFile).filter(copy -> isProven(copy, authority)).ifPresent(copies::add);
+      copies.addAll(CatalogCopies.proven(nextTo(kitFile).stream().toList(), authority));
       if (here.isPresent()) storeLater(copies, here.get(), into);
       else storeNewest(copies.stream(), kit.catalog().get(), into);
     } finally {
@@ -114,30 +110,37 @@ public final class CopiesElsewhere {
     return copy.records().mark().revision();
   }
 
-  /** Queries all servers in parallel, so that dead hosts do not delay startup for long. */
   private List<CatalogCopy> copies(Layout keys, CatalogCopy known)
       throws IOException, InterruptedException {
     GroupFile group = GroupFile.read(keys);
-    // A gateway is the most likely server to be compromised, and could forge its copy (rule W15).
-    List<String> others =
-        known.records().servers().stream()
+    List<ServerRecord> others =
+        known.records().servers().stream().filter(server -> !group.has(server.name())).toList();
+    if (others.isEmpty()) return List.of();
+    List<CatalogCopy> copies = new ArrayList<>(List.of(known));
+    try (GroupConnection connection = new GroupConnection(keys, time)) {
+      copies.addAll(ask(connection.servers(group), others).values());
+    }
+    return CatalogCopies.proven(copies, authority(keys, group.group()));
+  }
+
+  /**
+   * The unchecked copies of these servers, by name. Asks all in parallel, so that dead hosts cause
+   * little delay. Gateways are the most exposed servers, and are not asked (rule W15).
+   */
+  Map<String, CatalogCopy> ask(Servers servers, List<ServerRecord> asked)
+      throws InterruptedException {
+    Map<String, CatalogCopy> copies = new ConcurrentHashMap<>();
+    List<Thread> asking =
+        asked.stream()
             .filter(server -> server.role() != Role.GATEWAY)
             .map(ServerRecord::name)
-            .filter(name -> !group.has(name))
+            .map(name ->
+                time.fork(
+                    "copy of " + name,
+                    () -> copy(servers, name).ifPresent(copy -> copies.put(name, copy))))
             .toList();
-    if (others.isEmpty()) return List.of();
-    Authority authority = authority(keys, group.group());
-    Queue<CatalogCopy> copies = new ConcurrentLinkedQueue<>();
-    try (GroupConnection connection = new GroupConnection(keys, time)) {
-      Servers servers = connection.servers(group);
-      List<Thread> asking =
-          others.stream()
-              .map(name ->
-                  time.fork("copy of " + name, () -> copy(servers, name).ifPresent(copies::add)))
-              .toList();
-      for (Thread one : asking) one.join();
-    }
-    return copies.stream().filter(copy -> isProven(copy, authority)).toList();
+    for (Thread one : asking) one.join();
+    return copies;
   }
 
   private static Optional<CatalogCopy> copy(Servers servers, String server) {
@@ -152,17 +155,5 @@ public final class CopiesElsewhere {
       Thread.currentThread().interrupt();
     }
     return Optional.empty();
-  }
-
-  /** A compromised server could forge a newer copy (rule U9). */
-  private static boolean isProven(CatalogCopy copy, Authority authority) {
-    Optional<Signed> proof = copy.records().proof();
-    try {
-      return proof.isPresent()
-          && Arrays.equals(
-              authority.verify(proof.get(), Role.CATALOG), Cbor.write(copy.records().mark()));
-    } catch (RefusedException e) {
-      return false;
-    }
   }
 }

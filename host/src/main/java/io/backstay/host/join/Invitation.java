@@ -1,16 +1,24 @@
 package io.backstay.host.join;
 
 import io.backstay.device.SmallFile;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Hosts;
 import io.backstay.host.group.Layout;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.pki.CertificateAuthority;
+import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -41,11 +49,56 @@ public record Invitation(
   /** An invitation is kept this long after the join, so the host can retry if a reply is lost. */
   private static final Duration KEPT = Duration.ofMinutes(2);
 
+  private static final int SECRET_BYTES = 16;
+
   public Invitation {
     Names.requireNew("host", host);
     Objects.requireNonNull(address, "address");
     servers = new TreeMap<>(servers);
     labels = new TreeMap<>(labels);
+  }
+
+  /**
+   * Writes an invitation for a host, replacing any earlier one.
+   *
+   * @return the line for 'backstay join', which contains the secret
+   */
+  public static String issue(
+      Layout layout,
+      GroupFile group,
+      String host,
+      String address,
+      Map<String, Role> servers,
+      Map<String, String> labels,
+      Time time)
+      throws IOException {
+    byte[] random = new byte[SECRET_BYTES];
+    time.random().nextBytes(random);
+    String secret = Base64.getUrlEncoder().withoutPadding().encodeToString(random);
+    new Invitation(
+            host,
+            address,
+            new TreeMap<>(servers),
+            ServerRecord.checked(labels),
+            JoinChannel.sha256(secret.getBytes(StandardCharsets.US_ASCII)),
+            time.now().plus(VALID_FOR),
+            Optional.empty())
+        .write(layout);
+    Hosts hosts = group.hosts().orElseThrow();
+    try {
+      String authority =
+          JoinChannel.fingerprint(
+              CertificateAuthority.open(layout.authority(), group.group(), time).certificate());
+      return new InvitationLine(
+              host,
+              hosts.at(hosts.invitationPort()),
+              authority,
+              secret,
+              List.copyOf(servers.keySet()))
+          .text();
+    } catch (CertificateException e) {
+      throw new IOException("the group's CA certificate cannot be encoded", e);
+    }
   }
 
   boolean isOpen(Instant now) {

@@ -18,7 +18,7 @@ public record JoinAnswer(
    * @param temporal the Temporal server, without the address of its web UI
    * @param authority the group's CA certificate, in PEM
    * @param cluster CA certificate of an external Temporal cluster, in PEM
-   * @param certificates the certificates by server, in PEM
+   * @param certificates the certificates in PEM, by the name of their file without ".crt"
    * @param own the host's servers
    * @param others all other servers of the group, which the host must be able to reach
    * @param kit the group's encrypted recovery kit, in base64

@@ -1,6 +1,8 @@
 package io.backstay.host.join;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -23,7 +25,24 @@ public record JoinRequest(
    * @param port port on which the server listens for other servers
    * @param metricsPort metrics port, on loopback
    */
-  public record Server(String request, int port, int metricsPort) {}
+  public record Server(
+      String request,
+      int port,
+      int metricsPort,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NodeKeys> node) {
+
+    /** For a server that is not a catalog node. */
+    public Server(String request, int port, int metricsPort) {
+      this(request, port, metricsPort, Optional.empty());
+    }
+  }
+
+  /**
+   * The further PKCS#10 requests of a catalog node, in base64.
+   *
+   * @param temporal for the Temporal server on the node's host
+   */
+  public record NodeKeys(String signing, String temporal) {}
 
   public JoinRequest whileServing() {
     return new JoinRequest(host, secret, servers, true);

@@ -70,6 +70,7 @@ public final class TakeOver {
       throws IOException, InterruptedException, RefusedException {
     GroupFile joined = GroupFile.read(layout);
     requireLost(joined);
+    requireNoNode(joined);
     GroupFile lost = Cbor.json().readValue(kit.files().get(GROUP), GroupFile.class);
     try (var _ = claim(joined, lost)) {
       int files = convert(joined, lost, say);
@@ -95,7 +96,8 @@ public final class TakeOver {
   private void start(Group.Opening connection, Consumer<String> say)
       throws IOException, InterruptedException, RefusedException {
     LostCatalog catalog = new LostCatalog(layout, GroupFile.read(layout));
-    if (catalog.look().isPresent()) catalog.replace();
+    if (catalog.look().isPresent() || catalog.ownCopy(time.now()).isEmpty())
+      catalog.beginFromNewest();
     try {
       processes.up(GroupOptions.DEFAULT, connection, say);
     } catch (RefusedException e) {
@@ -127,7 +129,7 @@ public final class TakeOver {
     return restored.size() + 1;
   }
 
-  private static void requireLost(GroupFile joined) throws RefusedException {
+  static void requireLost(GroupFile joined) throws RefusedException {
     String catalog = joined.catalog().address();
     if (!GroupConnection.listens(catalog)) return;
     throw new RefusedException(
@@ -135,6 +137,19 @@ public final class TakeOver {
             .attempted("take over from " + joined.catalog().host())
             .found("a process is listening at " + catalog)
             .next("to replace that host, shut it down permanently first"));
+  }
+
+  /** A node has a newer state than any copy, and the others may still have a leader. */
+  private void requireNoNode(GroupFile joined) throws IOException, RefusedException {
+    for (CatalogCopies.Found copy :
+        new CatalogCopies(layout, joined.group()).newest().stream().toList())
+      for (ServerRecord node : copy.copy().records().membership().nodes())
+        if (!node.name().equals(joined.catalog().name()) && GroupConnection.listens(node.address()))
+          throw new RefusedException(
+              Refusal.of(RefusalCode.WRONG_STATE, "a host with a catalog node is still running")
+                  .attempted("take over from " + joined.catalog().host())
+                  .found("%s answers at %s".formatted(node.name(), node.address()))
+                  .next("ssh %s backstay kit restore".formatted(node.host())));
   }
 
   private String formerDirectory(GroupFile lost) throws IOException {

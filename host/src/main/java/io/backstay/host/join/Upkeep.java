@@ -1,5 +1,6 @@
 package io.backstay.host.join;
 
+import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
@@ -8,6 +9,7 @@ import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.Group;
 import io.backstay.model.Bytes;
+import io.backstay.model.NodeList;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -15,8 +17,10 @@ import io.backstay.model.Signed;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
+import io.backstay.wire.NodeFacts;
 import io.backstay.wire.Servers;
 import java.io.IOException;
+import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -62,6 +66,7 @@ public final class Upkeep {
         Optional<X509Certificate> next = authority.next(connection.certificate(group, server));
         if (next.isPresent())
           send(servers, server, new Command.RenewCertificate(Bytes.of(Pem.of(next.get()))));
+        if (server.role() == Role.CATALOG) renewTemporal(servers, server, authority);
         // A gateway faces the network, and a stolen kit allows guessing the passphrase offline.
         if (kit.isPresent() && server.role() != Role.GATEWAY)
           send(servers, server, new Command.KeepKit(kit.get()));
@@ -71,6 +76,35 @@ public final class Upkeep {
         LOG.error("{} on {}: {}", server.name(), server.node(), e.refusal());
       }
     }
+  }
+
+  /** The node supplies the old certificate, so check that it is ours and has the listed key. */
+  private static void renewTemporal(
+      Servers servers, ServerRecord node, CertificateAuthority authority)
+      throws IOException, InterruptedException, RefusedException {
+    Optional<String> listed =
+        servers
+            .catalog()
+            .nodes()
+            .flatMap(list -> list.node(node.name()))
+            .map(NodeList.Node::temporalKey);
+    Optional<Bytes> pem =
+        servers
+            .ask(node.name(), new Command.DescribeNode(true), NodeFacts.class)
+            .details()
+            .flatMap(NodeFacts.Details::temporalCertificate);
+    if (pem.isEmpty()) return;
+    X509Certificate old =
+        Pem.certificate(pem.get().toArray(), "the certificate of Temporal on " + node.node());
+    if (!listed.equals(Optional.of(PeerUri.key(old)))) return;
+    try {
+      old.verify(authority.certificate().getPublicKey());
+    } catch (GeneralSecurityException e) {
+      throw new IOException("its certificate for Temporal is not from this group", e);
+    }
+    Optional<X509Certificate> next = authority.next(old);
+    if (next.isPresent())
+      send(servers, node, new Command.RenewCertificate(Bytes.of(Pem.of(next.get()))));
   }
 
   private static void send(Servers servers, ServerRecord server, Command command)

@@ -31,12 +31,23 @@ public record Notifier(Layout layout, String group, NotifySettings settings, Tim
     DoctorReport now() throws IOException, InterruptedException, RefusedException;
   }
 
+  /** Which findings this host reports. */
+  public enum Scope {
+    ALL,
+    /**
+     * Another host reports new findings. This one only reports the end of those that it has sent.
+     */
+    ONLY_TOLD
+  }
+
   /**
    * @return number of notifications sent
    */
-  public int run() throws IOException, InterruptedException, RefusedException {
+  public int run(Scope scope) throws IOException, InterruptedException, RefusedException {
     Map<String, Finding> told = read();
+    if (scope == Scope.ONLY_TOLD && told.isEmpty()) return 0;
     Map<String, Finding> first = byId(look.now());
+    if (scope == Scope.ONLY_TOLD) first.keySet().retainAll(told.keySet());
     if (first.keySet().equals(told.keySet())) return 0;
     time.sleep(LOOK_AGAIN_AFTER);
     DoctorReport report = look.now();

@@ -12,11 +12,13 @@ import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.MachineCertificates;
 import io.backstay.host.group.Member;
+import io.backstay.host.group.NodeLists;
 import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.group.Roster;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.Setup;
 import io.backstay.host.group.TemporalServer;
+import io.backstay.model.NodeList;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -24,6 +26,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import io.backstay.seam.Time;
+import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Command;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Reply;
@@ -118,6 +121,7 @@ public final class Group {
       GroupFile group = setup.make(options);
       stopMovedGateways(consoles, group, say);
       new MachineCertificates(layout, group).requireValid(time.now());
+      new LostCatalog(layout, group).prepare();
       Optional<LostCatalog.Lost> lost = new LostCatalog(layout, group).look();
       if (lost.isPresent()) throw new RefusedException(lost.get().why());
       requireNotReplaced(group, opening);
@@ -199,6 +203,8 @@ public final class Group {
       throws IOException, InterruptedException, RefusedException {
     boolean hasOthers = group.hosts().filter(hosts -> !hosts.given().isEmpty()).isPresent();
     if (!hasOthers || !group.isOfFirstHost() || lives(group)) return;
+    // Other nodes are expected to answer. This one finds out by itself if it has been replaced.
+    if (new LostCatalog(layout, group).usesRaft()) return;
     Optional<String> other = opening.otherCatalog(group);
     if (other.isEmpty()) return;
     throw new RefusedException(
@@ -289,38 +295,36 @@ public final class Group {
     new Stop(processes, time).inOrder(names, say);
   }
 
-  /** Queries Temporal while no worker is running on this host. */
-  public interface Idle {
-    boolean isIdle() throws IOException, InterruptedException, RefusedException;
-  }
-
   /**
-   * Switches the group to another Temporal server (rule N10). {@link #up} then restarts the
+   * Switches this host to another Temporal server (rule N10). {@link #up} then restarts the
    * workers.
    *
    * @param authority CA certificate of that server, in PEM
-   * @param former checks that nothing is running on the previous server
-   * @return false, with nothing changed, if the previous server is still in use
    */
-  public boolean useTemporal(
-      GroupFile.TemporalPlace place, byte[] authority, Idle former, Consumer<String> say)
+  public void useTemporal(GroupFile.TemporalPlace place, byte[] authority, Consumer<String> say)
       throws IOException, InterruptedException, RefusedException {
     try (DirectoryLock change = takeChange(say)) {
       GroupFile group = GroupFile.read(layout);
       endSupervisor(say); // The next supervisor will not restart the previous server.
-      boolean isIdle = false;
-      try {
-        Stop stop = new Stop(processes, time);
-        stop.inOrder(group.servers(Role.WORKER).stream().map(ServerRecord::name).toList(), say);
-        isIdle = former.isIdle();
-        if (!isIdle) return false;
-        if (group.temporal().embedded()) stop.inOrder(List.of(Member.TEMPORAL), say);
-        SmallFile.replace(layout.clusterAuthority(), authority);
-        group.with(place).write(layout);
-        return true;
-      } finally {
-        if (!isIdle) startSupervisor(Optional.empty(), say);
-      }
+      Stop stop = new Stop(processes, time);
+      stop.inOrder(group.servers(Role.WORKER).stream().map(ServerRecord::name).toList(), say);
+      if (group.temporal().embedded()) stop.inOrder(List.of(Member.TEMPORAL), say);
+      SmallFile.replace(layout.clusterAuthority(), authority);
+      group.with(place).write(layout);
+    }
+  }
+
+  /**
+   * Stops this host's catalog node, and makes it begin a new history (rule C15). {@link #up} then
+   * starts it.
+   */
+  public void beginCatalog(Optional<CatalogCopy> copy, Consumer<String> say)
+      throws IOException, InterruptedException, RefusedException {
+    try (DirectoryLock change = takeChange(say)) {
+      GroupFile group = GroupFile.read(layout);
+      endSupervisor(say);
+      kill(group.catalog().name());
+      new LostCatalog(layout, group).beginWith(copy);
     }
   }
 
@@ -449,11 +453,21 @@ public final class Group {
       return;
     }
     Servers servers = opening.servers(group);
+    if (new LostCatalog(layout, group).usesRaft()) {
+      Readiness.reachable(layout, started, opening, time, say);
+      try {
+        seed(group, servers);
+      } catch (UnreachableException e) {
+        say.accept(
+            "the catalog has no leader yet. It needs two of its three voters; see: backstay catalog status");
+      }
+      return;
+    }
     Readiness readiness = new Readiness(layout, started, servers, () -> opening.runs(group), time);
     readiness.servers(role -> role == Role.CATALOG, say);
     seed(group, servers);
     readiness.servers(role -> role != Role.CATALOG && role != Role.WORKER, say);
-    readiness.temporal(say);
+    readiness.temporal(NodeLists.current(servers).generation(), say);
     readiness.servers(role -> role == Role.WORKER, say);
     readiness.polled(ignored -> {});
   }
@@ -464,11 +478,14 @@ public final class Group {
    */
   private void seed(GroupFile group, Servers servers)
       throws IOException, InterruptedException, RefusedException {
-    ServerRecord catalog = group.catalog();
+    servers.catalog(); // The catalog may have begun a new history, with other nodes.
     Reply.CatalogRecords records =
-        servers.ask(catalog.name(), new Command.ReadCatalog(), Reply.CatalogRecords.class);
+        servers.ask(Servers.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
+    Optional<NodeList> nodes = records.membership().list();
+    // Another host has become the first one, and may have replaced this host's servers (rule C16).
+    if (nodes.filter(list -> !group.has(list.authority())).isPresent()) return;
     for (Command permission : MovedPaths.permissions(layout, group, records))
-      servers.tell(catalog.name(), permission);
+      servers.tell(Servers.CATALOG, permission);
     Files.deleteIfExists(layout.formerHost());
     for (ServerRecord server : group.servers().reversed()) {
       if (group.removed().contains(server.name())) continue;
@@ -485,8 +502,11 @@ public final class Group {
                 known.isPresent() ? Protocol.inUse(records.servers()) : Protocol.VERSION_MAX);
       if (known.equals(Optional.of(wanted))) continue;
       long version = records.serverVersions().getOrDefault(server.name(), 0L);
-      servers.tell(catalog.name(), new Command.WriteServer(wanted, version));
+      servers.tell(Servers.CATALOG, new Command.WriteServer(wanted, version));
     }
+    // Lost keys are generated anew.
+    NodeLists lists = new NodeLists(layout, group);
+    if (nodes.isPresent()) lists.enrol(servers, lists.ownNode());
   }
 
   private String key(ServerRecord server) throws IOException {

@@ -1,17 +1,25 @@
 package io.backstay.host.supervisor;
 
+import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogService;
+import io.backstay.catalog.RaftFiles;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.SmallFile;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
+import io.backstay.host.group.NodeLists;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
+import io.backstay.seam.Directory;
 import io.backstay.server.CatalogCopy;
+import io.backstay.server.ServerProcess;
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,10 +30,10 @@ import java.util.Optional;
 
 /**
  * Detects missing or damaged catalog files. A catalog started without them would have no volumes
- * and would reuse epochs (rules K1, K2). Every other server has a copy of the catalog's data.
+ * and would reuse epochs (rules K1, K2). Every other server has a copy of the catalog's data. One
+ * of several nodes needs no copy: it starts empty, and the leader fills it (rule C11).
  */
 public final class LostCatalog {
-  private static final String COPY = CatalogCopy.FILE;
 
   private final Layout layout;
   private final GroupFile group;
@@ -36,7 +44,7 @@ public final class LostCatalog {
     this.layout = layout;
     this.group = group;
     this.copies = new CatalogCopies(layout, group.group());
-    this.name = group.catalog().name();
+    this.name = group.ownNode().orElseGet(group::catalog).name();
   }
 
   /**
@@ -55,6 +63,8 @@ public final class LostCatalog {
   public Optional<Lost> lookAtFiles() throws IOException {
     if (!group.has(name)) return Optional.empty();
     Path kept = kept();
+    if (usesRaft() || isEmpty() && isReplicated())
+      return new ServerDirectory(layout, name).look().map(LostCatalog::lost);
     try {
       boolean isThere =
           Files.isDirectory(kept) && CatalogService.isIn(FileDirectory.at(kept), group.group());
@@ -72,6 +82,31 @@ public final class LostCatalog {
                 "%s is empty, but copies of the catalog exist: %s"
                     .formatted(
                         kept, String.join(", ", files.stream().map(Path::toString).toList())))));
+  }
+
+  /** Whether this host's node keeps a Raft log, or waits for one. */
+  public boolean usesRaft() throws IOException {
+    return Files.isDirectory(kept()) && RaftFiles.isIn(FileDirectory.at(kept()));
+  }
+
+  private boolean isEmpty() throws IOException {
+    return !Files.isDirectory(kept()) || FileDirectory.at(kept()).list().isEmpty();
+  }
+
+  /** Whether the catalog has other nodes. A joined host never has the only one. */
+  private boolean isReplicated() throws IOException {
+    if (!group.isOfFirstHost()) return true;
+    Optional<CatalogCopies.Found> newest = copies.newest();
+    return newest.isPresent() && newest.get().copy().records().membership().isReplicated();
+  }
+
+  /** Call before the node starts, so that an empty one does not begin a catalog of its own. */
+  public void prepare() throws IOException {
+    if (group.has(name)
+        && isEmpty()
+        && isReplicated()
+        && new ServerDirectory(layout, name).look().isEmpty())
+      RaftFiles.createEmpty(FileDirectory.at(Files.createDirectories(kept())));
   }
 
   private static Lost lost(Refusal why) {
@@ -103,9 +138,10 @@ public final class LostCatalog {
   }
 
   /**
-   * Replaces the lost files of the catalog with the newest copy. Any surviving files are renamed.
+   * Replaces the lost files of the catalog with the newest copy, or lets one of several nodes start
+   * empty. Any surviving files are renamed.
    *
-   * @return time of the copy; later changes are missing. Empty if no server ever had a copy
+   * @return time of the copy; later changes are missing. Empty if the catalog starts empty
    * @throws RefusedException {@code not-empty} if the files are not lost, {@code not-found} if no
    *     copy can be read
    */
@@ -116,20 +152,72 @@ public final class LostCatalog {
           Refusal.of(RefusalCode.NOT_EMPTY, "the files of %s still exist".formatted(name))
               .attempted(attempted)
               .next("backstay up"));
+    if (!isReplicated()) return beginFromNewest();
+    RaftFiles.createEmpty(emptied());
+    return Optional.empty();
+  }
+
+  /** Begins a new history from the newest copy on this host. See {@link #replace}. */
+  public Optional<Instant> beginFromNewest() throws IOException, RefusedException {
+    String attempted = "start %s from a copy of its data".formatted(name);
     List<Path> files = copies.files();
-    Optional<CatalogCopies.Found> newest = copies.newest();
+    Optional<CatalogCopies.Found> newest = copies.newestProven();
     if (newest.isEmpty() && !files.isEmpty())
       throw new RefusedException(
-          Refusal.of(RefusalCode.NOT_FOUND, "no copy of the catalog can be read")
+          Refusal.of(RefusalCode.NOT_FOUND, "no copy of the catalog is intact and correctly signed")
               .attempted(attempted)
               .found(String.join(", ", files.stream().map(Path::toString).toList()))
               .next("restore the catalog's directory from a backup of this host"));
-    Path kept = kept();
-    if (Files.exists(kept)) setAside(kept);
-    Files.createDirectories(kept);
-    if (newest.isPresent())
-      SmallFile.replaceBelowOther(kept.resolve(COPY), SmallFile.read(newest.get().file()));
+    beginWith(newest.map(CatalogCopies.Found::copy));
     return newest.map(CatalogCopies.Found::confirmed);
+  }
+
+  /**
+   * Makes the stopped node begin a new history as the only node. Its present files are renamed.
+   *
+   * @param copy must be signed by a node; empty to begin an empty catalog
+   */
+  public void beginWith(Optional<CatalogCopy> copy) throws IOException {
+    Optional<Signed> nodes = Optional.empty();
+    if (copy.isPresent() && copy.get().records().nodes().isPresent()) {
+      NodeLists lists = new NodeLists(layout, group);
+      nodes =
+          Optional.of(
+              lists.sign(
+                  Cbor.nodes(copy.get().records().nodes().get()).recovered(lists.ownNode())));
+    }
+    // Staged, so that the node never sees a list without its copy.
+    Path next = kept().resolveSibling("catalog-next");
+    Directory server = FileDirectory.at(Files.createDirectories(next.getParent()));
+    server.delete(next.getFileName().toString());
+    Directory staged = server.child(next.getFileName().toString());
+    if (copy.isPresent()) CatalogService.beginWith(staged, copy.get(), nodes);
+    server.delete(ServerProcess.ACTIVE_HOST);
+    if (Files.exists(kept())) setAside(kept());
+    Files.move(next, kept(), StandardCopyOption.ATOMIC_MOVE);
+    // A single node keeps no copy, and an old one might belong to a branch that is now abandoned.
+    server.delete(CatalogCopy.FILE);
+    server.sync();
+  }
+
+  private Directory emptied() throws IOException {
+    if (Files.exists(kept())) setAside(kept());
+    return FileDirectory.at(Files.createDirectories(kept()));
+  }
+
+  /** The state in the node's own files, signed with its key. Empty if there are none. */
+  public Optional<CatalogCopy> ownCopy(Instant now) throws IOException {
+    if (!Files.isDirectory(kept())) return Optional.empty();
+    Optional<CatalogCopy> copy =
+        CatalogService.copyOf(FileDirectory.at(kept()), group.group(), now);
+    if (copy.isEmpty()) return copy;
+    Signer signer =
+        Signer.load(
+            layout.certificates().resolve(name + "-signing.key"),
+            layout.certificates().resolve(name + "-signing.crt"));
+    Reply.CatalogRecords records = copy.get().records();
+    return Optional.of(
+        new CatalogCopy(now, records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))))));
   }
 
   /**
@@ -137,19 +225,16 @@ public final class LostCatalog {
    * running. Even if the catalog's own files were restored too, they are treated as a copy, so that
    * the group gets a new history (rule J1).
    */
-  public void beginAgain(Instant now) throws IOException {
-    Path kept = kept();
-    boolean runs = new Processes(layout, ProcessTable.ofThisMachine()).find(name).isPresent();
-    if (runs || !Files.isDirectory(kept)) return;
-    Optional<CatalogCopy> copy = CatalogService.copyOf(FileDirectory.at(kept), group.group(), now);
-    if (copy.isEmpty()) return;
-    setAside(kept);
-    Files.createDirectories(kept);
-    SmallFile.replaceBelowOther(kept.resolve(COPY), copy.get().encode());
+  public void beginAgain(Instant now) throws IOException, RefusedException {
+    if (new Processes(layout, ProcessTable.ofThisMachine()).find(name).isPresent()) return;
+    Optional<CatalogCopy> copy = ownCopy(now);
+    if (copy.isPresent()) beginWith(copy);
+    // An empty node would try to join the original.
+    else if (isReplicated()) beginFromNewest();
   }
 
   private Path kept() {
-    return layout.serverDirectory(name).resolve(group.catalog().role().word());
+    return layout.catalog(name);
   }
 
   private static void setAside(Path directory) throws IOException {

@@ -47,6 +47,7 @@ final class ProcessKeeper {
   private Optional<Process> child = Optional.empty();
 
   private boolean failedToStart;
+  private boolean isReleased;
   private Instant begun = Instant.EPOCH;
   private long begunNanos;
   private long dueNanos;
@@ -75,12 +76,27 @@ final class ProcessKeeper {
 
   /** Restarts the process if a restart is due. Blocks only while the {@link Preparation} runs. */
   void look() throws InterruptedException {
+    isReleased = false;
     if (running.isPresent()) {
       if (processes.alive(running.get())) return;
       ended();
     }
     if (time.nanos() - dueNanos < 0) return;
     if (!adopted()) start();
+  }
+
+  /**
+   * Stops looking after the process until the next {@link #look}, so that its exit is no crash.
+   *
+   * @return false if it had already been released
+   */
+  boolean release() {
+    boolean wasKept = !isReleased;
+    isReleased = true;
+    running = Optional.empty();
+    child = Optional.empty();
+    dueNanos = time.nanos();
+    return wasKept;
   }
 
   private void ended() throws InterruptedException {

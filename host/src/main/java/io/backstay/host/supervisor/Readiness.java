@@ -117,13 +117,21 @@ final class Readiness {
   }
 
   /** Waits for the Temporal server, if the group runs one. */
-  void temporal(Consumer<String> say) throws RefusedException, InterruptedException {
+  void temporal(long generation, Consumer<String> say)
+      throws RefusedException, InterruptedException {
     if (!group.temporal().embedded()) return;
-    await(List.of(new Check(Member.TEMPORAL, () -> temporal.open().requireServing())), say);
+    Check.Attempt serving =
+        () -> {
+          if (generation > 0 && ActiveTemporal.generation(layout) != generation)
+            throw new IOException("its database still belongs to an earlier generation");
+          temporal.open().requireServing();
+        };
+    await(List.of(new Check(Member.TEMPORAL, serving)), say);
   }
 
+  /** Only the first host has a key with which to ask Temporal. */
   void polled(Consumer<String> say) throws RefusedException, InterruptedException {
-    if (!group.temporal().embedded()) return;
+    if (!group.temporal().embedded() || !group.isOfFirstHost()) return;
     String worker = group.servers(Role.WORKER).getFirst().name();
     await(List.of(new Check(worker, this::requirePoller)), say);
   }

@@ -23,7 +23,7 @@ record ServerRemoval(Layout layout, Stop stop) {
     GroupFile group = GroupFile.read(layout);
     GroupFile removing = group.removing(server);
     if (group.has(server)) removing.write(layout);
-    Reply reply = servers.call(group.catalog().name(), new Command.RemoveServer(server));
+    Reply reply = servers.call(Servers.CATALOG, new Command.RemoveServer(server));
     if (reply instanceof Reply.Refused refused) {
       group.write(layout);
       throw new RefusedException(refused.refusal());

@@ -5,6 +5,7 @@ import io.backstay.host.group.KitCopies;
 import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Member;
+import io.backstay.host.group.OfferedInvitation;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.TemporalServer;
@@ -20,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
@@ -125,27 +127,57 @@ public final class Supervisor {
         side("invitations", ADMIT_EVERY, () -> holdsAny(layout.invitations()), "server", "admit");
     SideProcess upkeep =
         side("upkeep", UPKEEP_EVERY, () -> hasOtherHosts(layout), "server", "upkeep");
-    MovedCatalog catalog = new MovedCatalog(layout, new Stop(processes, time), time);
+    HostRole role = new HostRole(layout, new Stop(processes, time), time);
+    SideProcess join =
+        side(
+            "join",
+            ADMIT_EVERY,
+            () -> OfferedInvitation.file(layout, group).isPresent(),
+            "join",
+            "--offered");
     SideProcess notifications =
         side("notify", NOTIFY_EVERY, () -> Files.exists(layout.notifications()), "notify", "send");
     List<Chore> chores = new ArrayList<>();
     BiConsumer<String, Chore.Task> add = (name, task) -> chores.add(new Chore(name, task, time));
-    for (ProcessKeeper keeper : keepers)
+    for (ProcessKeeper keeper : keepers) {
+      Chore.Task look =
+          keeper.name().equals(Member.TEMPORAL)
+              ? new ActiveTemporal(layout, group, keeper, processes, time)::look
+              : keeper::look;
       add.accept(
           "keep %s running".formatted(keeper.name()),
           () -> {
-            if (!isRemoved(keeper.name())) keeper.look();
+            if (!isRemoved(keeper.name(), group)) look.run();
           });
-    if (group.isOfFirstHost()) {
-      add.accept("renew the certificates", renewal::look);
+    }
+    // A first host that returns may find that another one has taken its place (rule C16).
+    AtomicBoolean isFirst = new AtomicBoolean(group.isOfFirstHost());
+    BiConsumer<String, Chore.Task> addIfFirst =
+        (name, task) ->
+            add.accept(
+                name,
+                () -> {
+                  if (isFirst.get()) task.run();
+                });
+    addIfFirst.accept("renew the certificates", renewal::look);
+    addIfFirst.accept(
+        "update the recovery kits",
+        () -> {
+          if (kits.look()) upkeep.hurry();
+        });
+    addIfFirst.accept("admit invited hosts", invitations::look);
+    addIfFirst.accept("update the other hosts", upkeep::look);
+    if (group.hosts().isPresent()) {
       add.accept(
-          "update the recovery kits",
-          () -> {
-            if (kits.look()) upkeep.hurry();
-          });
-      add.accept("admit invited hosts", invitations::look);
-      add.accept("update the other hosts", upkeep::look);
-    } else add.accept("follow the catalog", catalog::look);
+          "follow the catalog",
+          every(
+              HostRole.LOOK_EVERY,
+              () -> {
+                role.look();
+                isFirst.set(GroupFile.read(layout).isOfFirstHost());
+              }));
+      add.accept("accept an invitation", join::look);
+    }
     add.accept("keep disk space in reserve", room::look);
     add.accept("send notifications", notifications::look);
     add.accept("rotate the output files", () -> PrintedFiles.rotate(layout));
@@ -189,8 +221,11 @@ public final class Supervisor {
   }
 
   /** {@link ServerRemoval} deletes a server's configuration before it stops the server. */
-  private boolean isRemoved(String server) {
-    return !server.equals(Member.TEMPORAL) && !Files.exists(layout.config(server));
+  private boolean isRemoved(String process, GroupFile group) {
+    // Temporal goes with the host's catalog node.
+    String server =
+        process.equals(Member.TEMPORAL) ? group.ownNode().orElseThrow().name() : process;
+    return !Files.exists(layout.config(server));
   }
 
   private ProcessKeeper.Preparation preparation(
@@ -206,8 +241,10 @@ public final class Supervisor {
     // The server also checks its directory, but this check avoids pointless restarts while 'up' may
     // be replacing the files.
     return _ -> {
+      boolean isNode = group.ownNode().filter(node -> node.name().equals(name)).isPresent();
+      if (isNode) new LostCatalog(layout, group).prepare();
       Optional<Refusal> missing =
-          name.equals(group.catalog().name())
+          isNode
               ? new LostCatalog(layout, group).lookAtFiles().map(LostCatalog.Lost::why)
               : new ServerDirectory(layout, name).look();
       if (missing.isPresent()) throw new IOException(missing.get().toString());

@@ -23,8 +23,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The database of the Temporal server that the group runs itself. If it is damaged, the server
- * starts with an empty database. Schedules survive in the catalog, and running operations survive
- * in the servers' ledgers. Only the list of earlier runs is lost. The damaged database is kept.
+ * starts with an empty database. Schedules and open runs survive in the catalog, and running
+ * operations in the servers' ledgers. Only the list of earlier runs is lost. The damaged database
+ * is kept.
  */
 record TemporalDatabase(
     Layout layout,
@@ -50,14 +51,21 @@ record TemporalDatabase(
     if (!Files.exists(state)) return;
     if (starts(Optional.of(state)) || !starts(Optional.empty())) return;
     Path aside = aside(state);
-    for (String part : PARTS)
-      if (Files.exists(with(state, part)))
-        Files.move(with(state, part), with(aside, part), StandardCopyOption.ATOMIC_MOVE);
+    setAside(state, aside);
     LOG.error(
         "the Temporal database is damaged. The server starts with an empty database; the"
             + " damaged one was moved to {}. Schedules and running operations continue, but earlier"
             + " runs are no longer listed",
         aside);
+  }
+
+  /** Renames a database, replacing any earlier one of that name. The server must be stopped. */
+  static void setAside(Path state, Path aside) throws IOException {
+    for (String part : PARTS) {
+      if (Files.exists(with(state, part)))
+        Files.move(with(state, part), with(aside, part), StandardCopyOption.ATOMIC_MOVE);
+      else if (!part.isEmpty()) Files.deleteIfExists(with(aside, part));
+    }
   }
 
   private static Path with(Path database, String part) {

@@ -1,0 +1,290 @@
+package io.backstay.cli.catalog;
+
+import io.backstay.catalog.RaftFiles;
+import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.status.CatalogStatus;
+import io.backstay.device.FileDirectory;
+import io.backstay.host.join.CatalogRecovery;
+import io.backstay.host.join.NodeChanges;
+import io.backstay.model.CatalogMark;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.seam.Directory;
+import io.backstay.server.CatalogCopy;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code catalog status | add | remove | export | inspect | recover}. */
+@Command(
+    name = "catalog",
+    description =
+        "Show, add, remove or recover the nodes of the catalog. With nodes on three hosts, any one"
+            + " host may die: backups, schedules, restores and notifications continue by themselves.",
+    footer = {
+      "  backstay catalog status",
+      "  backstay catalog add h2 h3",
+      "  backstay catalog recover --lost h2,h3"
+    })
+public final class CatalogCommands {
+
+  private CatalogCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new CatalogCommands())
+        .addSubcommand(new Status().in(shell))
+        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new Remove().in(shell))
+        .addSubcommand(new Export().in(shell))
+        .addSubcommand(new Inspect().in(shell))
+        .addSubcommand(new Recover().in(shell));
+  }
+
+  @Command(
+      name = "status",
+      description =
+          "Show the leader, the term and the committed index, and for each node its role, its state"
+              + " and how far it is behind. Exit codes: 0 all nodes are fine, 3 some are not, 8 there is no leader.",
+      footer = {"  backstay catalog status", "  backstay catalog status -o json"})
+  static final class Status extends ShellCommand {
+    @Override
+    public Integer call() throws Exception {
+      CatalogStatus status = print(shell.client().catalog().status(), CatalogText::status);
+      if (status.leader().isEmpty()) return RefusalCode.UNREACHABLE.exitCode();
+      return status.isHealthy() ? 0 : Failure.EXIT_PARTIAL;
+    }
+  }
+
+  @Command(
+      name = "add",
+      description =
+          "Give hosts of the group a catalog node and a worker, while the group runs. Name two hosts"
+              + " the first time: three nodes vote. A further node is a standby, which follows the log and"
+              + " replaces a voter that is away for ten minutes. Whoever controls a node can read and stop all"
+              + " backups. If the command is interrupted, run it again.",
+      footer = {"  backstay catalog add h2 h3", "  backstay catalog add h4 --spare"})
+  static final class Add extends ShellCommand {
+
+    @Parameters(
+        arity = "1..*",
+        paramLabel = "HOST",
+        description = "Hosts that have joined the group.")
+    private List<String> hosts;
+
+    @Option(
+        names = "--spare",
+        description = "Until it is needed as a voter, the node does not follow the log.")
+    private boolean spare;
+
+    @Override
+    public Integer call() throws Exception {
+      NodeChanges changes = new NodeChanges(shell.localGroup(), shell.time(), shell::note);
+      print(
+          changes.add(
+              new TreeSet<>(hosts), spare ? NodeChanges.Duty.SPARE : NodeChanges.Duty.STANDBY),
+          status ->
+              "%s%n%nnext: backstay doctor shows what the loss of one host would still stop"
+                  .formatted(CatalogText.status(status)));
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Remove the catalog nodes of these hosts, even if they are lost. Their other servers stay in the group."
+              + " One node, or at least three, must remain. If the command is interrupted, run it again.",
+      footer = {"  backstay catalog remove h4", "  backstay catalog remove h2 h3"})
+  static final class Remove extends ShellCommand {
+
+    @Parameters(arity = "1..*", paramLabel = "HOST", description = "Hosts that have a node.")
+    private List<String> hosts;
+
+    @Override
+    public Integer call() throws Exception {
+      print(
+          new NodeChanges(shell.localGroup(), shell.time(), shell::note)
+              .remove(new TreeSet<>(hosts)),
+          CatalogText::status);
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "export",
+      description =
+          "Write the catalog's signed records to a new file, for 'catalog recover --from'. It contains the"
+              + " servers, volumes and schedules, but no keys and no backup data.",
+      footer = "  backstay catalog export /media/usb/catalog.export")
+  static final class Export extends ShellCommand {
+
+    @Parameters(paramLabel = "FILE", description = "The file to write.")
+    private Path file;
+
+    record Exported(String path, CatalogMark mark, int volumes) {}
+
+    @Override
+    public Integer call() throws Exception {
+      if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
+                .attempted("export the catalog")
+                .next("choose a new file name"));
+      Reply.CatalogRecords records = shell.client().catalog().records();
+      Files.write(
+          file,
+          new CatalogCopy(shell.time().now(), records).encode(),
+          StandardOpenOption.CREATE_NEW,
+          StandardOpenOption.SYNC);
+      print(
+          new Exported(file.toString(), records.mark(), records.protections().size()),
+          done -> "%s contains %s".formatted(done.path(), done.mark()));
+      return 0;
+    }
+  }
+
+  /**
+   * @param isNewest whether no other directory has a higher term, or the same term and a higher
+   *     index
+   */
+  record Inspected(RaftFiles.Inspection files, boolean isNewest) {}
+
+  @Command(
+      name = "inspect",
+      description =
+          "Show the last term, last index, voters and damage in the files of catalog nodes. The newest has"
+              + " the highest term, then the highest index. Needs no running group, and changes nothing. Exit code 9: a directory is damaged.",
+      footer = "  backstay catalog inspect /mnt/h1/servers/c0 /mnt/h2/servers/c1")
+  static final class Inspect extends ShellCommand {
+
+    @Parameters(
+        arity = "1..*",
+        paramLabel = "DIR",
+        description = "A node's directory, such as servers/c0, or a copy of it.")
+    private List<Path> directories;
+
+    @Override
+    public Integer call() throws Exception {
+      List<RaftFiles.Inspection> all = new ArrayList<>();
+      for (Path directory : directories) all.add(inspect(directory));
+      Comparator<RaftFiles.Inspection> order =
+          Comparator.comparingLong(RaftFiles.Inspection::lastTerm)
+              .thenComparingLong(RaftFiles.Inspection::lastIndex);
+      RaftFiles.Inspection newest = Collections.max(all, order);
+      List<Inspected> inspected =
+          all.stream()
+              .map(one ->
+                  new Inspected(one, one.mark().isPresent() && order.compare(one, newest) == 0))
+              .toList();
+      shell.output().list(inspected, () -> CatalogText.inspections(inspected));
+      return all.stream().anyMatch(one -> one.damage().isPresent())
+          ? RefusalCode.CORRUPT.exitCode()
+          : 0;
+    }
+
+    private static RaftFiles.Inspection inspect(Path given) throws IOException, RefusedException {
+      Path below = given.resolve(Role.CATALOG.word());
+      Path directory = Files.isDirectory(below) ? below : given;
+      if (Files.isDirectory(directory)) {
+        Directory files = FileDirectory.at(directory);
+        RaftFiles.Inspection found = RaftFiles.inspect(files);
+        if (RaftFiles.isIn(files) || found.mark().isPresent() || found.damage().isPresent())
+          return found;
+      }
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.NOT_FOUND,
+                  "%s is not the directory of a catalog node".formatted(given))
+              .attempted("inspect " + given)
+              .next("specify a directory such as servers/c0 in a group's directory"));
+    }
+  }
+
+  @Command(
+      name = "recover",
+      description =
+          "Start the catalog again with one node, on this host, after the majority of its nodes was lost."
+              + " Uses the newest of the nodes' files and the servers' copies, says what may be missing, and asks for confirmation."
+              + " Refused while a leader answers. Run it on the first host; if that is lost, run 'backstay kit restore' first.",
+      footer = {
+        "  backstay catalog recover --lost h2,h3 --dry-run",
+        "  backstay catalog recover --lost h2,h3",
+        "  backstay catalog recover --without h2"
+      })
+  static final class Recover extends ShellCommand {
+
+    @Option(
+        names = "--lost",
+        paramLabel = "HOST",
+        split = ",",
+        description = "Hosts whose nodes do not answer, and that you have made sure are off.")
+    private List<String> lost = List.of();
+
+    @Option(
+        names = "--without",
+        paramLabel = "HOST",
+        split = ",",
+        description =
+            "Hosts that are compromised. Their nodes are locked out, even if one of them leads.")
+    private List<String> without = List.of();
+
+    @Option(
+        names = "--from",
+        paramLabel = "FILE",
+        description = "A file from 'catalog export'. It is used if nothing newer is found.")
+    private Optional<Path> export = Optional.empty();
+
+    @Option(names = "--dry-run", description = "Only show which state would be used.")
+    private boolean dryRun;
+
+    @Option(names = "--yes", description = "Do not ask for confirmation.")
+    private boolean yes;
+
+    /**
+     * @param adopted volumes that were taken from the servers, because there was no copy
+     */
+    record Recovered(CatalogRecovery.Plan plan, boolean isDone, List<String> adopted) {}
+
+    @Override
+    public Integer call() throws Exception {
+      CatalogRecovery recovery = new CatalogRecovery(shell.localGroup(), shell.time(), shell::note);
+      CatalogRecovery.Plan plan =
+          recovery.plan(new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export));
+      if (dryRun) {
+        print(new Recovered(plan, false, List.of()), _ -> CatalogText.plan(plan));
+        return 0;
+      }
+      shell.output().say(CatalogText.plan(plan));
+      if (!yes)
+        new Confirmation(shell).ask("catalog", "any changes to the catalog that this state lacks");
+      print(
+          new Recovered(plan, true, recovery.run(plan)),
+          done ->
+              "the catalog runs again, with one node%s%nnext: backstay doctor; then add nodes again: backstay catalog add HOST HOST"
+                  .formatted(
+                      done.adopted().isEmpty()
+                          ? ""
+                          : "; adopted: " + String.join(", ", done.adopted())));
+      return 0;
+    }
+  }
+}

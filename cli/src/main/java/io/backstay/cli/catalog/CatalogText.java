@@ -1,0 +1,115 @@
+package io.backstay.cli.catalog;
+
+import io.backstay.catalog.RaftFiles;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.status.CatalogStatus;
+import io.backstay.host.join.CatalogRecovery;
+import io.backstay.model.CatalogMark;
+import java.util.List;
+
+/** The catalog's nodes and files as text. */
+public final class CatalogText {
+
+  private CatalogText() {}
+
+  /** The summary in 'status'. */
+  public static String line(CatalogStatus status) {
+    long answering = status.nodes().stream().filter(node -> status.answers(node.name())).count();
+    return "catalog: %s, %d of %d nodes answer; active host %s"
+        .formatted(
+            status.leader().map(leader -> "leader " + leader).orElse("NO LEADER"),
+            answering,
+            status.nodes().size(),
+            status.activeHost());
+  }
+
+  static String status(CatalogStatus status) {
+    Table table = new Table("node", "host", "role", "state", "log_index", "behind");
+    StringBuilder troubles = new StringBuilder();
+    for (CatalogStatus.Node node : status.nodes()) {
+      String since = node.since().map(time -> " since " + Quantity.time(time)).orElse("");
+      boolean isAway = node.state() == CatalogStatus.State.DOWN;
+      table.row(
+          node.name(),
+          node.host(),
+          node.role().word(),
+          node.state().word() + (isAway ? since : ""),
+          node.logIndex().orElse(null),
+          node.behind().map(count -> count + since).orElse(null));
+      node.trouble()
+          .ifPresent(trouble -> troubles.append("%n! %s: %s".formatted(node.name(), trouble)));
+    }
+    String leader =
+        status
+            .leader()
+            .map(name -> status.term() == 0 ? name : "%s (term %d)".formatted(name, status.term()))
+            .orElse("none; see: backstay doctor");
+    String advice =
+        status.isReplicated()
+            ? ""
+            : "%n%nThe catalog has one voter. To survive the loss of its host: backstay catalog add HOST HOST"
+                .formatted();
+    return """
+    RAFT CLUSTER STATUS
+    Leader:      %s
+    Committed:   log index %d
+    Active host: %s (generation %d)
+    First host:  %s
+
+    %s%s%s\
+    """
+        .formatted(
+            leader,
+            status.committed(),
+            status.activeHost(),
+            status.generation(),
+            status.firstHost(),
+            table,
+            troubles,
+            advice);
+  }
+
+  static String inspections(List<CatalogCommands.Inspected> all) {
+    Table table =
+        new Table("directory", "node", "last term", "last index", "revision", "voters", "newest");
+    StringBuilder damage = new StringBuilder();
+    for (CatalogCommands.Inspected one : all) {
+      RaftFiles.Inspection files = one.files();
+      table.row(
+          files.directory(),
+          files.id().orElse(null),
+          files.lastTerm(),
+          files.lastIndex(),
+          files.mark().map(CatalogMark::revision).orElse(null),
+          files.voters().isEmpty() ? null : String.join(", ", files.voters()),
+          one.isNewest() ? "yes" : null);
+      files.damage().ifPresent(found -> damage.append("%n! damaged: %s".formatted(found)));
+    }
+    if (all.stream()
+            .flatMap(one -> one.files().mark().stream())
+            .map(mark -> mark.history().id())
+            .distinct()
+            .count()
+        > 1)
+      damage.append(
+          "%n! the directories belong to different histories, so their terms cannot be compared"
+              .formatted());
+    return table + damage.toString();
+  }
+
+  static String plan(CatalogRecovery.Plan plan) {
+    String from =
+        plan.source()
+            .map(source -> "%s, from %s".formatted(plan.mark().orElseThrow(), source))
+            .orElse("none; the catalog starts empty");
+    return "newest state: %s%nmay be missing: %s%s"
+        .formatted(
+            from,
+            plan.mayBeMissing(),
+            plan.retired().isEmpty()
+                ? ""
+                : "%nnodes that are removed: those on %s"
+                    .formatted(String.join(", ", plan.retired())));
+  }
+}

@@ -1,0 +1,248 @@
+package io.backstay.client.status;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.diagnosis.Problem.Subject;
+import io.backstay.diagnosis.Remedy;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeFacts;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Finds the problems of a catalog with several nodes, and what the loss of one host would stop
+ * (rule C8). A node that does not answer is reported with the other servers of its host.
+ *
+ * @param facts the answers of the nodes, by name
+ */
+record NodeProblems(
+    Membership group, CatalogStatus status, Map<String, NodeFacts> facts, StatusReport report) {
+
+  /** Catching up takes seconds, even with a snapshot. */
+  private static final Duration BEHIND_MAX = Duration.ofMinutes(1);
+
+  private static final Subject CATALOG = Subject.server("catalog");
+
+  List<Problem> all() {
+    List<Problem> all = new ArrayList<>();
+    if (status.isReplicated() && status.leader().isEmpty()) all.add(noLeader());
+    if (status.isReplicated()) {
+      status.nodes().forEach(node -> behind(node).ifPresent(all::add));
+      all.addAll(differing());
+      all.addAll(clocks());
+      firstHostAway().ifPresent(all::add);
+      together().ifPresent(all::add);
+      all.addAll(silentHosts());
+      keysTogether().ifPresent(all::add);
+    } else if (status.nodes().size() > 1) all.add(unfinished());
+    return all;
+  }
+
+  private Problem noLeader() {
+    List<String> away =
+        status.nodes().stream()
+            .filter(node -> node.role().votes() && node.state() != CatalogStatus.State.ELECTING)
+            .map(CatalogStatus.Node::host)
+            .toList();
+    List<String> silent =
+        status.nodes().stream()
+            .filter(node -> node.state() == CatalogStatus.State.DOWN)
+            .map(CatalogStatus.Node::host)
+            .toList();
+    String recover =
+        (silent.contains(status.firstHost())
+                ? "on a surviving host, run 'backstay kit restore', then"
+                : "on %s, run".formatted(status.firstHost()))
+            + " 'backstay catalog recover%s'"
+                .formatted(silent.isEmpty() ? "" : " --lost " + String.join(",", silent));
+    return new Problem(
+        Kind.CATALOG_AWAY,
+        CATALOG,
+        "the catalog has no leader, so nothing can be changed and no backup run starts. Continuous backup and restores still work. It needs two of its three voters%s"
+            .formatted(
+                away.isEmpty()
+                    ? ", and they cannot reach each other"
+                    : "; those on %s are unavailable".formatted(String.join(", ", away))),
+        Remedy.byHand("start or reconnect the hosts. If they are permanently lost: " + recover));
+  }
+
+  private Optional<Problem> behind(CatalogStatus.Node node) {
+    boolean isLate =
+        node.since().filter(since -> since.plus(BEHIND_MAX).isBefore(report.time())).isPresent();
+    if (node.state() == CatalogStatus.State.DOWN
+        || node.state() != CatalogStatus.State.DAMAGED && !isLate) return Optional.empty();
+    String found =
+        node.trouble().map("cannot use its log: "::concat).orElse("lacks committed changes");
+    return Optional.of(
+        new Problem(
+            Kind.NODE_BEHIND,
+            Subject.server(node.name()),
+            node.since(),
+            List.of("%s %s".formatted(node.name(), found)),
+            Remedy.byHand(
+                "check the disk of %s and its connection to the leader, which then fills the node by itself"
+                    .formatted(node.host())),
+            List.of(),
+            List.of()));
+  }
+
+  /** Nodes that have applied the same changes must have the same state. */
+  private List<Problem> differing() {
+    Optional<NodeFacts.Details> leader = status.leader().flatMap(this::details);
+    if (leader.isEmpty()) return List.of();
+    return status.nodes().stream()
+        .filter(node ->
+            details(node.name())
+                .filter(own ->
+                    own.mark().equals(leader.get().mark())
+                        && !own.stateHash().equals(leader.get().stateHash()))
+                .isPresent())
+        .map(node ->
+            new Problem(
+                Kind.NODES_DIFFER,
+                Subject.server(node.name()),
+                "%s and the leader %s have different states at %s"
+                    .formatted(
+                        node.name(),
+                        status.leader().orElseThrow(),
+                        leader.get().mark().orElseThrow()),
+                Remedy.byHand(
+                    "on %s, run 'backstay down', move servers/%s/catalog elsewhere, and run 'backstay up'"
+                        .formatted(node.host(), node.name()))))
+        .toList();
+  }
+
+  private Optional<NodeFacts.Details> details(String node) {
+    return Optional.ofNullable(facts.get(node)).flatMap(NodeFacts::details);
+  }
+
+  private List<Problem> clocks() {
+    Map<String, Duration> offsets = new TreeMap<>();
+    facts.forEach((node, own) -> offsets.put(node, Duration.between(Instant.EPOCH, own.clock())));
+    return status.nodes().stream()
+        .filter(node -> NodeFacts.isClockWrong(node.name(), offsets))
+        .map(node ->
+            new Problem(
+                Kind.CLOCK_WRONG,
+                Subject.server(node.name()),
+                "the clock of %s differs by more than 5 minutes from those of the other nodes, so that host can neither lead nor run Temporal"
+                    .formatted(node.host()),
+                Remedy.byHand("correct the clock of " + node.host())))
+        .toList();
+  }
+
+  /** Certificates are renewed with half a year left, so there is no hurry (rule C16). */
+  private Optional<Problem> firstHostAway() {
+    boolean answers =
+        report.servers().stream()
+            .anyMatch(server ->
+                server.node().equals(status.firstHost())
+                    && server.state() == StatusReport.State.UP);
+    Optional<Long> days =
+        report.servers().stream()
+            .filter(server -> server.state() == StatusReport.State.UP)
+            .flatMap(server -> server.certificateDaysLeft().stream())
+            .min(Long::compare);
+    if (answers || days.isEmpty() || status.leader().isEmpty()) return Optional.empty();
+    LocalDate day =
+        LocalDate.ofInstant(report.time().plus(Duration.ofDays(days.get())), ZoneOffset.UTC);
+    return Optional.of(
+        new Problem(
+            Kind.FIRST_HOST_AWAY,
+            CATALOG,
+            "%s has the group's keys, so no certificate is renewed and no host can join while it is away. The first certificate expires on %s"
+                .formatted(status.firstHost(), day),
+            Remedy.byHand(
+                "if %s is permanently lost, run 'backstay kit restore' on another host with a node before that day"
+                    .formatted(status.firstHost()))));
+  }
+
+  /** Two voters in one place: the loss of that place is the loss of the majority. */
+  private Optional<Problem> together() {
+    List<ServerRecord> voters =
+        status.nodes().stream()
+            .filter(node -> node.role().votes())
+            .flatMap(node -> group.server(node.name()).stream())
+            .toList();
+    Function<ServerRecord, Stream<String>> places =
+        node ->
+            Stream.concat(
+                Stream.of("host " + node.host()),
+                node
+                    .place("rack")
+                    .map(rack ->
+                        "rack "
+                            + node.place("datacenter").map(site -> site + "/").orElse("")
+                            + rack)
+                    .stream());
+    return voters.stream()
+        .flatMap(places)
+        .collect(Collectors.groupingBy(place -> place, TreeMap::new, Collectors.counting()))
+        .entrySet()
+        .stream()
+        .filter(place -> place.getValue() > 1)
+        .findFirst()
+        .map(place ->
+            new Problem(
+                Kind.VOTERS_TOGETHER,
+                CATALOG,
+                "%d of the catalog's voters are in %s. Its loss would stop all changes, schedules and backup runs"
+                    .formatted(place.getValue(), place.getKey()),
+                Remedy.byHand(
+                    "add a node elsewhere with 'backstay catalog add HOST', then remove one of these with 'backstay catalog remove HOST'")));
+  }
+
+  private List<Problem> silentHosts() {
+    return status.nodes().stream()
+        .filter(node -> details(node.name()).filter(own -> !own.notifies()).isPresent())
+        .map(node ->
+            new Problem(
+                Kind.NOTIFY_MISSING,
+                Subject.server(node.name()),
+                "%s has no recipient for notifications. While it is the active host, nobody is told of a problem"
+                    .formatted(node.host()),
+                Remedy.byHand("on %s, run: backstay notify set --help".formatted(node.host()))))
+        .toList();
+  }
+
+  private Optional<Problem> keysTogether() {
+    List<NodeFacts.Details> all =
+        facts.keySet().stream().flatMap(node -> details(node).stream()).toList();
+    if (all.isEmpty() || all.stream().anyMatch(own -> own.operators() > 1)) return Optional.empty();
+    return Optional.of(
+        new Problem(
+            Kind.KEYS_TOGETHER,
+            CATALOG,
+            "only %s has an operator's key. Without that host, schedules continue, but nobody can start a run"
+                .formatted(status.firstHost()),
+            Remedy.byHand(
+                "on %s, create a key for another machine: backstay operator add NAME --to DIRECTORY"
+                    .formatted(status.firstHost()))));
+  }
+
+  private Problem unfinished() {
+    String hosts =
+        status.nodes().stream()
+            .map(CatalogStatus.Node::host)
+            .filter(host -> !host.equals(status.firstHost()))
+            .collect(Collectors.joining(" "));
+    return new Problem(
+        Kind.VOTERS_TOGETHER,
+        CATALOG,
+        "'catalog add' was interrupted, so the catalog still depends on " + status.firstHost(),
+        Remedy.byHand(
+            "on %s, repeat 'backstay catalog add', or undo it: backstay catalog remove %s"
+                .formatted(status.firstHost(), hosts)));
+  }
+}

@@ -1,0 +1,43 @@
+package io.backstay.server;
+
+import io.backstay.authority.Authority;
+import io.backstay.model.NodeList;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
+import io.backstay.wire.CatalogView;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * Checks records, and keeps a removed catalog node from issuing new ones (rule C4). What it signed
+ * while it was a node stays valid, because the signed copy of the catalog vouches for that.
+ *
+ * @param known supplies the newest copy of the catalog
+ */
+record CurrentSigners(RecordCheck signatures, Supplier<Optional<CatalogView>> known)
+    implements RecordCheck {
+
+  @Override
+  public ProtectionRecord check(Signed signed) throws RefusedException {
+    ProtectionRecord record = signatures.check(signed);
+    Optional<CatalogView> view = known.get();
+    Set<String> retired =
+        view.flatMap(CatalogView::nodes).map(NodeList::retiredKeys).orElse(Set.of());
+    if (retired.isEmpty() || !retired.contains(Authority.keyOf(signed))) return record;
+    ProtectionRecord current = view.orElseThrow().volumes().get(record.volume());
+    if (current == null || current.version() > record.version() || current.equals(record))
+      return record;
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED,
+                "the record was signed by a catalog node that has been removed")
+            .attempted(
+                "accept version %d of the record of %s"
+                    .formatted(record.version(), record.volume()))
+            .found("the catalog has a different record, version %d".formatted(current.version())));
+  }
+}

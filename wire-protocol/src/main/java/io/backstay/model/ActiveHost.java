@@ -1,0 +1,34 @@
+package io.backstay.model;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.util.Optional;
+
+/**
+ * The host that runs Temporal and sends notifications (rules C12, C14). A group that has never had
+ * a second node, and has never moved to another Temporal server, has no such record: its first host
+ * is active, in generation 0.
+ *
+ * @param node the catalog node on that host
+ * @param generation increases with each move. Servers refuse workers of earlier generations
+ * @param external the {@link #place} of the Temporal server, if the group does not run it itself
+ */
+public record ActiveHost(
+    String node,
+    long generation,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> external) {
+
+  public ActiveHost {
+    Names.require("server", node);
+    if (generation < 0) throw new IllegalArgumentException("negative generation: " + generation);
+  }
+
+  /** Identifies an external Temporal server. */
+  public static String place(String address, String namespace) {
+    return address + "/" + namespace;
+  }
+
+  /** The next generation, on the host of this node. */
+  public ActiveHost movedTo(String newNode) {
+    return new ActiveHost(newNode, generation + 1, external);
+  }
+}

@@ -1,0 +1,265 @@
+package io.backstay.worker;
+
+import io.backstay.activity.Holders;
+import io.backstay.activity.LatestRun;
+import io.backstay.activity.ServerCalls;
+import io.backstay.activity.TemporalHolders;
+import io.backstay.model.Bytes;
+import io.backstay.model.OpenRun;
+import io.backstay.model.OperationReport;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Reservation;
+import io.backstay.model.ServerRecord;
+import io.backstay.policy.RoundId;
+import io.backstay.seam.Time;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.workflow.Attributes;
+import io.backstay.workflow.RunPayloads;
+import io.backstay.workflow.RunType;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.temporal.api.common.v1.Memo;
+import io.temporal.api.common.v1.Payload;
+import io.temporal.api.common.v1.Payloads;
+import io.temporal.api.common.v1.WorkflowType;
+import io.temporal.api.sdk.v1.UserMetadata;
+import io.temporal.api.taskqueue.v1.TaskQueue;
+import io.temporal.api.workflow.v1.WorkflowExecutionInfo;
+import io.temporal.api.workflowservice.v1.RequestCancelWorkflowExecutionRequest;
+import io.temporal.api.workflowservice.v1.StartWorkflowExecutionRequest;
+import io.temporal.serviceclient.WorkflowServiceStubs;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the catalog's list of open runs in step with Temporal, and starts again what Temporal has
+ * forgotten (rule C1). A restarted run has its original run id, so it finds its reservation, its
+ * grant and its operations, as after a reset. Child runs are not listed: their parent starts them
+ * anew, and they resume the work at the servers.
+ *
+ * <p>Workflows take no part in this, and never wait for it. A run is recorded before its first
+ * activity, and forgotten once Temporal shows that it has ended. If Temporal is lost just in
+ * between, the run is repeated, and finds its operations done.
+ */
+final class OpenRuns {
+
+  private static final Logger LOG = LoggerFactory.getLogger(OpenRuns.class);
+
+  private final Servers servers;
+  private final WorkflowServiceStubs temporal;
+  private final String namespace;
+  private final Time time;
+
+  OpenRuns(Servers servers, WorkflowServiceStubs temporal, String namespace, Time time) {
+    this.servers = servers;
+    this.temporal = temporal;
+    this.namespace = namespace;
+    this.time = time;
+  }
+
+  /**
+   * Records a run, unless it has ended or belongs to a parent.
+   *
+   * @throws StatusRuntimeException if Temporal cannot be reached
+   */
+  void record(RunKey key, Optional<OpenRun.KeptPlan> plan)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<LatestRun> run =
+        LatestRun.find(temporal, namespace, key.workflowId(), key.runId())
+            .filter(LatestRun::open)
+            .filter(OpenRuns::isOwnRun);
+    if (run.isPresent())
+      servers.tell(Servers.CATALOG, new Command.RecordRun(entry(run.get(), plan)));
+  }
+
+  private static boolean isOwnRun(LatestRun run) {
+    boolean isIndependent =
+        !run.began().hasParentWorkflowExecution()
+            || run.began().getMemo().containsFields(Attributes.MEMO_INDEPENDENT);
+    return isIndependent && RunType.named(run.began().getWorkflowType().getName()).isPresent();
+  }
+
+  private static OpenRun entry(LatestRun run, Optional<OpenRun.KeptPlan> plan) {
+    String id = run.execution().getWorkflowId();
+    return new OpenRun(
+        id,
+        run.originalRunId(),
+        run.began().getWorkflowType().getName(),
+        Bytes.of(run.began().getInput().toByteArray()),
+        started(run),
+        plan,
+        new RoundId(id).schedule(),
+        run.described().getWorkflowExtendedInfo().getCancelRequested());
+  }
+
+  private static Instant started(LatestRun run) {
+    return RunRows.instant(run.described().getWorkflowExecutionInfo().getStartTime());
+  }
+
+  /** Records all open runs. Needed after a time in which the catalog was unreachable. */
+  void recordAll() throws RefusedException, IOException, InterruptedException {
+    for (WorkflowExecutionInfo run : new RunRows(temporal, namespace, time).open())
+      if (!run.hasParentExecution() || run.getMemo().containsFields(Attributes.MEMO_INDEPENDENT))
+        record(Runs.key(run.getExecution()), Optional.empty());
+  }
+
+  List<OpenRun> list() throws RefusedException, IOException, InterruptedException {
+    return servers.ask(Servers.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class).runs();
+  }
+
+  /**
+   * Compares each listed run with Temporal. Several workers may do so at the same time.
+   *
+   * @throws StatusRuntimeException if Temporal cannot be reached
+   */
+  void reconcile() throws RefusedException, IOException, InterruptedException {
+    for (OpenRun run : list()) {
+      Optional<LatestRun> latest = LatestRun.find(temporal, namespace, run.workflowId(), "");
+      Optional<LatestRun> same =
+          latest.filter(one -> one.originalRunId().equals(run.originalRunId()));
+      if (same.filter(LatestRun::open).isPresent()) shareCancellation(run, same.get());
+      else if (same.isPresent() || latest.filter(other -> isSuccessor(other, run)).isPresent())
+        forget(run);
+      else if (run.cancelled()) abandon(run);
+      else restart(run);
+    }
+  }
+
+  /** An earlier run with the same id appears if Temporal's database was restored from a backup. */
+  private static boolean isSuccessor(LatestRun other, OpenRun run) {
+    return other.open() || started(other).isAfter(run.started());
+  }
+
+  private void shareCancellation(OpenRun run, LatestRun open)
+      throws RefusedException, IOException, InterruptedException {
+    boolean isRequested = open.described().getWorkflowExtendedInfo().getCancelRequested();
+    if (isRequested && !run.cancelled())
+      servers.tell(Servers.CATALOG, new Command.RecordRun(run.with(run.plan(), true)));
+    if (run.cancelled() && !isRequested)
+      temporal
+          .blockingStub()
+          .requestCancelWorkflowExecution(
+              RequestCancelWorkflowExecutionRequest.newBuilder()
+                  .setNamespace(namespace)
+                  .setIdentity("backstay")
+                  .setReason("backstay run cancel")
+                  .setWorkflowExecution(open.execution())
+                  .build());
+  }
+
+  private void forget(OpenRun run) throws RefusedException, IOException, InterruptedException {
+    servers.tell(Servers.CATALOG, new Command.ForgetRun(run.originalRunId()));
+  }
+
+  /** Does the cleanup that a cancelled run would have done. Unreachable servers park their work. */
+  private void abandon(OpenRun run) throws RefusedException, IOException, InterruptedException {
+    CatalogView view = servers.catalog();
+    List<String> names =
+        view.servers().stream()
+            .filter(server -> server.role().storesVolumes())
+            .map(ServerRecord::name)
+            .toList();
+    var running =
+        new ServerCalls(servers, time)
+            .askThoseThere(
+                names,
+                new Command.ListOperations(Command.ListOperations.Which.RUNNING),
+                Reply.Operations.class);
+    for (Reply.Operations operations : running.values())
+      for (OperationReport one : operations.reports()) {
+        if (!Command.Start.runOf(one.operation()).equals(run.originalRunId())) continue;
+        servers.call(one.server(), new Command.Cancel(one.operation(), one.volume()));
+        servers.call(one.server(), new Command.ReleaseHold(one.operation(), one.volume()));
+      }
+    servers.tell(Servers.CATALOG, new Command.EndRun(run.originalRunId()));
+    for (Reservation held : view.reservations())
+      if (held.originalRunId().equals(run.originalRunId())) release(held);
+    forget(run);
+    LOG.info("{} was cancelled, so it is not started again", run.workflowId());
+  }
+
+  private void restart(OpenRun run) throws IOException {
+    Memo.Builder memo =
+        Memo.newBuilder().putFields(LatestRun.MEMO_ORIGINAL_RUN, payload(run.originalRunId()));
+    run.plan().ifPresent(plan -> memo.putFields(Attributes.MEMO_PLAN, payload(plan)));
+    try {
+      temporal
+          .blockingStub()
+          .startWorkflowExecution(
+              StartWorkflowExecutionRequest.newBuilder()
+                  .setNamespace(namespace)
+                  .setIdentity("backstay")
+                  .setWorkflowId(run.workflowId())
+                  .setWorkflowType(WorkflowType.newBuilder().setName(run.type()))
+                  .setTaskQueue(TaskQueue.newBuilder().setName(Runs.TASK_QUEUE))
+                  .setInput(Payloads.parseFrom(run.input().toArray()))
+                  .setMemo(memo)
+                  .setUserMetadata(
+                      UserMetadata.newBuilder()
+                          .setDetails(payload("Started again, because Temporal had lost this run")))
+                  // Temporal answers a repeated request with the same run, even if that has ended.
+                  .setRequestId(run.originalRunId())
+                  .build());
+      LOG.warn("Temporal has lost {}; started it again", run.workflowId());
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.ALREADY_EXISTS) throw e;
+    }
+  }
+
+  private static Payload payload(Object value) {
+    return RunPayloads.converter().toPayload(value).orElseThrow();
+  }
+
+  /**
+   * Releases the reservations of runs that neither Temporal nor the catalog knows, such as the
+   * children of a lost run.
+   *
+   * @throws StatusRuntimeException if Temporal cannot be reached
+   */
+  void releaseOrphans() throws RefusedException, IOException, InterruptedException {
+    CatalogView view = servers.catalog();
+    if (view.isCopy() || view.reservations().isEmpty()) return;
+    Set<String> listed = list().stream().map(OpenRun::originalRunId).collect(Collectors.toSet());
+    for (Reservation held : view.reservations())
+      if (!listed.contains(held.originalRunId())
+          && LatestRun.find(temporal, namespace, held.workflowId(), "").isEmpty()) release(held);
+  }
+
+  private void release(Reservation held)
+      throws RefusedException, IOException, InterruptedException {
+    servers.tell(Servers.CATALOG, new Command.Release(held.volume(), held.epoch()));
+    LOG.info("released {}, because {} is gone", held.volume(), held.workflowId());
+  }
+
+  /** Like Temporal's answer, but a run that is about to be started again also counts as open. */
+  Holders holders() {
+    Holders known = new TemporalHolders(temporal, namespace);
+    return (workflowId, originalRunId) ->
+        known.isOpen(workflowId, originalRunId) || isAwaitingRestart(workflowId, originalRunId);
+  }
+
+  private boolean isAwaitingRestart(String workflowId, String originalRunId) {
+    try {
+      Optional<LatestRun> latest = LatestRun.find(temporal, namespace, workflowId, "");
+      // The run may have been started again since Temporal was asked.
+      if (latest.isPresent())
+        return latest.get().open() && latest.get().originalRunId().equals(originalRunId);
+      return list().stream()
+          .anyMatch(run -> run.originalRunId().equals(originalRunId) && !run.cancelled());
+    } catch (RefusedException | IOException | StatusRuntimeException e) {
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return true;
+    }
+  }
+}

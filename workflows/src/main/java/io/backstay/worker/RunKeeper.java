@@ -1,0 +1,161 @@
+package io.backstay.worker;
+
+import io.backstay.model.OpenRun;
+import io.backstay.model.RefusedException;
+import io.backstay.policy.Plan;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
+import io.temporal.activity.ActivityExecutionContext;
+import io.temporal.common.interceptors.ActivityInboundCallsInterceptor;
+import io.temporal.common.interceptors.ActivityInboundCallsInterceptorBase;
+import io.temporal.common.interceptors.WorkerInterceptorBase;
+import io.temporal.common.interceptors.WorkflowInboundCallsInterceptor;
+import io.temporal.common.interceptors.WorkflowInboundCallsInterceptorBase;
+import io.temporal.workflow.Workflow;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tells {@link OpenRuns} when this worker's runs start, plan and end. */
+final class RunKeeper extends WorkerInterceptorBase {
+
+  private static final Logger LOG = LoggerFactory.getLogger(RunKeeper.class);
+
+  /** A lost database is noticed within this time. */
+  private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
+
+  /** A restore must work without the catalog, so an activity waits only this long for it. */
+  private static final Duration RECORD_MAX = Duration.ofSeconds(2);
+
+  /** The time that Temporal needs to store the end of a run. */
+  private static final Duration END_DELAY = Duration.ofMillis(200);
+
+  private static final int REMEMBERED_MAX = 10_000;
+
+  private final OpenRuns runs;
+  private final Time time;
+  private final Gate due;
+
+  /** Ids of the runs that this worker has seen. Forgetting one only repeats a request. */
+  private final Set<String> seen = ConcurrentHashMap.newKeySet();
+
+  /** Plans that the catalog has not stored yet. */
+  private final Map<RunKey, OpenRun.KeptPlan> unstored = new ConcurrentHashMap<>();
+
+  /** Whether the catalog may lack an open run. */
+  private final AtomicBoolean isBehind = new AtomicBoolean(true);
+
+  RunKeeper(OpenRuns runs, Time time) {
+    this.runs = runs;
+    this.time = time;
+    this.due = time.gate();
+  }
+
+  /** Compares the catalog with Temporal regularly, and soon after a run has ended. */
+  void keep(BooleanSupplier isClosed) {
+    try {
+      while (!isClosed.getAsBoolean()) {
+        look();
+        if (due.await(LOOK_EVERY)) time.sleep(END_DELAY);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  void look() throws InterruptedException {
+    try {
+      runs.reconcile();
+      runs.releaseOrphans();
+      for (RunKey run : List.copyOf(unstored.keySet())) record(run);
+      if (isBehind.getAndSet(false)) runs.recordAll();
+    } catch (RefusedException | IOException | RuntimeException e) {
+      isBehind.set(true);
+      LOG.debug("could not compare the open runs with the catalog: {}", e.getMessage());
+    }
+  }
+
+  private void record(RunKey run) throws InterruptedException {
+    try {
+      Optional<OpenRun.KeptPlan> plan = Optional.ofNullable(unstored.get(run));
+      runs.record(run, plan);
+      if (plan.isPresent()) unstored.remove(run);
+    } catch (RefusedException | IOException | RuntimeException e) {
+      isBehind.set(true);
+      LOG.debug("could not record {}: {}", run.workflowId(), e.getMessage());
+    }
+  }
+
+  private void recordSoon(RunKey run) {
+    Gate done = time.gate();
+    time.fork(
+        "record " + run.workflowId(),
+        () -> {
+          try {
+            record(run);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          } finally {
+            done.open();
+          }
+        });
+    try {
+      done.await(RECORD_MAX);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  @Override
+  public ActivityInboundCallsInterceptor interceptActivity(ActivityInboundCallsInterceptor next) {
+    return new ActivityInboundCallsInterceptorBase(next) {
+      private RunKey run;
+
+      @Override
+      public void init(ActivityExecutionContext context) {
+        run = new RunKey(context.getInfo().getWorkflowId(), context.getInfo().getWorkflowRunId());
+        super.init(context);
+      }
+
+      @Override
+      public ActivityOutput execute(ActivityInput input) {
+        if (seen.size() > REMEMBERED_MAX) seen.clear();
+        if (seen.add(run.runId())) recordSoon(run);
+        ActivityOutput output = super.execute(input);
+        if (output.getResult() instanceof Plan.Kept plan) {
+          unstored.put(
+              run,
+              new OpenRun.KeptPlan(
+                  plan.getClass().getSimpleName(), Cbor.json().valueToTree(plan).toString()));
+          recordSoon(run);
+        }
+        return output;
+      }
+    };
+  }
+
+  @Override
+  public WorkflowInboundCallsInterceptor interceptWorkflow(WorkflowInboundCallsInterceptor next) {
+    return new WorkflowInboundCallsInterceptorBase(next) {
+      @Override
+      public WorkflowOutput execute(WorkflowInput input) {
+        boolean isChild = Workflow.getInfo().getParentWorkflowId().isPresent();
+        try {
+          return super.execute(input);
+        } finally {
+          // Only a hint, which the run does not depend on. A replay may give it again.
+          if (!isChild) due.open();
+        }
+      }
+    };
+  }
+}
