@@ -21,6 +21,10 @@ tests:
       - {series: 'backstay_pool_state{server="a0",state="degraded"}', values: 0x90}
       - {series: 'backstay_pool_disk_state{server="a0",disk="/d1",state="failed"}', values: 1x90}
       - {series: 'backstay_pool_lost_files{server="a0"}', values: 0x90}
+      # A catalog with one node
+      - {series: 'backstay_catalog_has_leader{group="g",server="c0"}', values: 1x90}
+      - {series: 'backstay_catalog_nodes{group="g",server="c0"}', values: 1x90}
+      - {series: 'backstay_catalog_nodes_reachable{group="g",server="c0"}', values: 1x90}
       # A busy log that is being sent
       - {series: 'backstay_log_time_to_full_seconds{group="g",server="s0",volume="db"}', values: 600x90}
       - {series: 'backstay_wlog_lag_seconds{group="g",server="s0",volume="db"}', values: 3x90}
@@ -69,6 +73,24 @@ tests:
           - {labels: '{alertname="BackstayPoolUnavailable"}', value: 1}
           - {labels: '{alertname="BackstayPoolDiskInTrouble"}', value: 2}
           - {labels: '{alertname="BackstayPoolFilesLost"}', value: 1}
+
+  - name: a catalog without a majority is critical before its nodes are reported
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backstay",instance="c0"}', values: 1x30}
+      - {series: 'backstay_catalog_has_leader{group="g",server="c0"}', values: 0x30}
+      - {series: 'backstay_catalog_nodes{group="g",server="c0"}', values: 3x30}
+      - {series: 'backstay_catalog_nodes_reachable{group="g",server="c0"}', values: 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="BackstayCatalogHasNoLeader"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="BackstayCatalogHasNoLeader"}', value: 1}
+          - {labels: '{alertname="BackstayCatalogNodeUnreachable"}', value: 1}
 
   - name: every other rule fires on its symptom
     interval: 1m

@@ -172,6 +172,24 @@ groups:
           summary: '{{ $value }} files of {{ $labels.server }} have too few shards'
           description: 'Run: backstay doctor'
 
+  - name: backstay-catalog
+    rules:
+      - alert: BackstayCatalogHasNoLeader
+        expr: max by (group) (backstay_catalog_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The catalog has no leader, so nothing can be changed and no backup run starts'
+          description: 'Run: backstay catalog status'
+
+      - alert: BackstayCatalogNodeUnreachable
+        expr: max by (group) (backstay_catalog_nodes - backstay_catalog_nodes_reachable) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node of the catalog is unreachable'
+          description: 'Run: backstay catalog status'
+
   - name: backstay-servers
     rules:
       - alert: BackstayNotScraped

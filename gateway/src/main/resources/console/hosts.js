@@ -1,4 +1,4 @@
-// Hosts with their places, servers, certificates and disks (rule W9).
+// Hosts with their places, catalog nodes, servers, certificates and disks (rule W9).
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';
@@ -12,11 +12,20 @@ import { poolCard } from './pool.js';
 const CERTIFICATE_DAYS_MIN = 90;
 const FINDINGS_MAX = 3;
 
+/** The tone and the word for each CatalogStatus.State. */
+const NODE_STATES = {
+  healthy: ['ok', 'Healthy'],
+  electing: ['bad', 'No leader'],
+  empty: ['warn', 'Waiting for a snapshot'],
+  damaged: ['bad', 'Damaged'],
+  down: ['bad', 'No answer'],
+};
+
 const roleOf = server => server.role.toLowerCase();
 const isAway = server => server.state !== 'UP';
 
 export function Hosts() {
-  const { servers, findings, temporal } = live.overview;
+  const { servers, findings, catalog, temporal } = live.overview;
   if (servers.length === 0) {
     return hero(
       'unknown',
@@ -30,8 +39,9 @@ export function Hosts() {
     ['archive', 'storage', 'proxy'].includes(roleOf(server)),
   );
   return [
-    verdict(hosts, servers, ofServers),
+    verdict(hosts, servers, ofServers, catalog),
     firstFindings(ofServers, FINDINGS_MAX),
+    catalog && catalogCard(catalog),
     servers.filter(server => server.pool).map(poolCard),
     card(
       'hosts',
@@ -74,17 +84,62 @@ export function Hosts() {
   ];
 }
 
-function verdict(hosts, servers, findings) {
+export const noLeader = text =>
+  hero(
+    'bad',
+    'The catalog has no leader',
+    'Nothing can be changed, and no backup run starts. Continuous backup and restores still work. ',
+    text,
+  );
+
+function verdict(hosts, servers, findings, catalog) {
   const size = `${count(servers.length, 'server')} on ${count(hosts.length, 'host')}.`;
   const away = servers.filter(isAway).map(server => server.name);
   const isCritical = findings.some(one => one.level === 'CRITICAL');
   const tone = TONES[isCritical ? 'CRITICAL' : 'WARNING'];
   if (isStale()) return hero('unknown', 'The state of the servers is unknown', size);
+  if (catalog && !catalog.leader) return noLeader(size);
   if (away.length > 0) {
     return hero(tone, `${names(away)} ${away.length === 1 ? 'does' : 'do'} not answer`, size);
   }
   if (findings.length > 0) return hero(tone, 'All servers answer, but something is wrong', size);
   return hero('ok', 'All servers answer', size);
+}
+
+function catalogCard({ leader, term, activeHost, externalTemporal, nodes }) {
+  const duty = externalTemporal ? 'sends notifications' : 'runs Temporal';
+  return card(
+    'catalog',
+    'Catalog',
+    el(
+      'p',
+      joined([
+        leader ? state('ok', `${leader} leads`) : state('bad', 'No leader'),
+        term > 0 && `term ${term}`,
+        `${activeHost} is active and ${duty}`,
+      ]),
+    ),
+    table([['Node'], ['Host', 'w'], ['Role'], ['State'], ['Lag', 'r']], nodes.map(nodeRow)),
+  );
+}
+
+function nodeRow({ name, host, role, state: condition, behind, since, trouble }) {
+  const [tone, word] = NODE_STATES[condition];
+  const lasting = since ? ` since ${minute(since, now())}` : '';
+  return {
+    key: name,
+    'data-node': name,
+    cells: [
+      el('b', name),
+      host,
+      isStale() ? '–' : capital(role),
+      [
+        state(tone, condition === 'down' ? word + lasting : word),
+        trouble && el('p.why', { title: trouble }, sentence(trouble)),
+      ],
+      behind == null || isStale() ? '–' : count(behind, 'entry', 'entries') + lasting,
+    ],
+  };
 }
 
 function hostRow([host, servers]) {

@@ -21,6 +21,7 @@ import {
   names,
   zone,
 } from './format.js';
+import { noLeader } from './hosts.js';
 import { age, isStale, live } from './live.js';
 import {
   TONES,
@@ -62,7 +63,7 @@ export function Volumes() {
   ];
 }
 
-function verdict({ rows, findings, level, time, unprotected }) {
+function verdict({ rows, findings, level, time, catalog, unprotected }) {
   if (isStale()) {
     return hero(
       'unknown',
@@ -79,12 +80,14 @@ function verdict({ rows, findings, level, time, unprotected }) {
         : level === 'OK'
           ? 'Nothing needs you now.'
           : "Type 'backstay doctor' on a host to find out more.";
+  const good = rows.filter(row => row.restorable === 'YES');
+  // A volume that cannot be restored is worse news.
+  if (catalog && !catalog.leader && good.length === rows.length) return noLeader(todo);
   if (rows.length === 0) {
     return level === 'UNKNOWN'
       ? hero('unknown', 'The state of the backups is unknown', todo)
       : hero('unknown', 'Nothing is backed up yet', 'Add a machine or a volume to begin.');
   }
-  const good = rows.filter(row => row.restorable === 'YES');
   const lost = rows.filter(hasNothing);
   const unsure = rows.filter(row => row.restorable !== 'YES' && !lost.includes(row));
   const list = some => names(some.map(row => row.name));

@@ -36,7 +36,7 @@ public final class Reservations implements ReservationActivities {
     for (int turn = 1; ; turn++) {
       Reply reply = calls.asked(Servers.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
-      supersedes = Optional.of(overHolder(reply, turn).epoch());
+      supersedes = Optional.of(overHolder(request, reply, turn).epoch());
     }
   }
 
@@ -51,9 +51,10 @@ public final class Reservations implements ReservationActivities {
   }
 
   /**
-   * Returns the holder if its run has finished. Fails if the run is open, or on any other reply.
+   * Returns the holder if its run has finished, or is the requesting run. Fails if another run is
+   * open, or on any other reply.
    */
-  private Reservation overHolder(Reply reply, int turn) {
+  private Reservation overHolder(Request request, Reply reply, int turn) {
     if (!(reply instanceof Reply.Refused refused)) {
       throw new IllegalStateException("unexpected reply to a reservation request: " + reply);
     }
@@ -62,6 +63,8 @@ public final class Reservations implements ReservationActivities {
       throw ServerCalls.failure(refused);
     }
     Reservation holder = refused.holder().get();
+    // A run that was started again may still hold the reservation of a later step (rule C1).
+    if (holder.originalRunId().equals(request.originalRunId())) return holder;
     if (holders.isOpen(holder.workflowId(), holder.originalRunId()))
       throw ServerCalls.failure(refused);
     LOG.warn(

@@ -1,5 +1,8 @@
 package io.backstay.activity;
 
+import java.util.function.BinaryOperator;
+import java.util.LinkedHashMap;
+import io.backstay.model.OpenRun;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Exclusion;
@@ -48,6 +51,11 @@ final class MemoryCatalog {
   private final Map<String, Long> epochs = new HashMap<>();
   private final List<Reservation> held = new ArrayList<>();
   private final Map<String, ScheduleRecord> schedules = new TreeMap<>();
+  private final Map<String, Instant> began = new TreeMap<>();
+
+  /** By original run id, oldest first. */
+  final Map<String, OpenRun> open = new LinkedHashMap<>();
+
   final Set<String> ended = new TreeSet<>();
 
   /** Clusters whose recovery is over. */
@@ -71,11 +79,15 @@ final class MemoryCatalog {
       case Command.ReadCatalog _ -> all();
       case Command.Reserve reserve -> reserve(reserve);
       case Command.Release release -> {
-        held.removeIf(it -> it.volume().equals(release.volume()) && it.epoch() == release.epoch());
+        for (Reservation it : held()) {
+          if (!it.volume().equals(release.volume()) || it.epoch() != release.epoch()) continue;
+          held.remove(it);
+          if (it.operation().destroys()) end(it.originalRunId());
+        }
         yield new Reply.Done();
       }
       case Command.EndRun end -> {
-        ended.add(end.originalRunId());
+        end(end.originalRunId());
         yield new Reply.Done();
       }
       case Command.WithdrawPaths(String cluster) -> {
@@ -104,17 +116,57 @@ final class MemoryCatalog {
         servers.removeIf(server -> server.name().equals(remove.name()));
         yield new Reply.Done();
       }
-      case Command.ListSchedules _ -> new Reply.Schedules(List.copyOf(schedules.values()));
+      case Command.ListSchedules _ -> new Reply.Schedules(List.copyOf(schedules.values()), began);
       case Command.WriteSchedule(ScheduleRecord schedule) -> {
         schedules.put(schedule.name(), schedule.withVersion(schedule.version() + 1));
         yield new Reply.Written(schedule.version() + 1);
       }
       case Command.RemoveSchedule remove -> {
         schedules.remove(remove.name());
+        began.remove(remove.name());
         yield new Reply.Done();
       }
+      case Command.RecordRun(OpenRun run) -> recordRun(run);
+      case Command.CancelRun(String workflowId) -> cancelRun(workflowId);
+      case Command.ForgetRun(String originalRunId) -> {
+        open.remove(originalRunId);
+        yield new Reply.Done();
+      }
+      case Command.ListOpenRuns _ -> new Reply.OpenRuns(List.copyOf(open.values()));
       default -> throw new RefusedException(RefusalCode.UNSUPPORTED, "not for a catalog");
     };
+  }
+
+  /** Such a run can get neither a grant nor a reservation, so it must not be started again. */
+  private void end(String originalRunId) {
+    ended.add(originalRunId);
+    open.remove(originalRunId);
+  }
+
+  /** As in the real catalog, the first plan and a cancellation are final (rule C1). */
+  private Reply recordRun(OpenRun given) {
+    if (ended.contains(given.originalRunId())) return new Reply.Done();
+    open.merge(
+        given.originalRunId(),
+        given,
+        (known, _) ->
+            known.with(known.plan().or(given::plan), known.cancelled() || given.cancelled()));
+    given
+        .schedule()
+        .filter(schedules::containsKey)
+        .ifPresent(
+            name -> began.merge(name, given.started(), BinaryOperator.maxBy(Instant::compareTo)));
+    return new Reply.Done();
+  }
+
+  private Reply cancelRun(String workflowId) {
+    Optional<OpenRun> cancelled =
+        List.copyOf(open.values()).reversed().stream()
+            .filter(run -> run.workflowId().equals(workflowId))
+            .findFirst()
+            .map(run -> run.with(run.plan(), true));
+    cancelled.ifPresent(run -> open.put(run.originalRunId(), run));
+    return new Reply.OpenRuns(cancelled.stream().toList());
   }
 
   private Reply reserve(Command.Reserve wanted) {

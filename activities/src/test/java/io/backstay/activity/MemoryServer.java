@@ -77,7 +77,9 @@ final class MemoryServer {
       case Command.ListOperations list ->
           new Reply.Operations(
               ledger.values().stream()
-                  .filter(one -> list.volume().equals(Optional.of(one.start.volume())))
+                  .filter(one -> list.volume().map(one.start.volume()::equals).orElse(true))
+                  .filter(one ->
+                      list.which() != Command.ListOperations.Which.RUNNING || one.isOpen())
                   .map(one -> one.report(record.name(), total(one.start)))
                   .toList());
       case Command.ExamineDevice examine ->

@@ -1,5 +1,6 @@
 package io.backstay.activity;
 
+import io.backstay.model.OpenRun;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
 import io.backstay.seam.Time;
@@ -345,6 +346,11 @@ public final class MemoryServers implements Servers {
     }
   }
 
+  /** Drops all holds on points, as if nobody had renewed them in time (rule X10). */
+  public synchronized void expireHolds() {
+    servers.values().forEach(server -> server.holds.clear());
+  }
+
   public synchronized void interrupt(Interruption before, Interruption after) {
     this.before = before;
     this.after = after;
@@ -379,6 +385,11 @@ public final class MemoryServers implements Servers {
 
   public synchronized List<Reservation> reservations() {
     return catalog.held();
+  }
+
+  /** The runs that the catalog lists as open, oldest first. */
+  public synchronized List<OpenRun> openRuns() {
+    return List.copyOf(catalog.open.values());
   }
 
   public synchronized boolean isProtected(String volume) {
@@ -433,7 +444,8 @@ public final class MemoryServers implements Servers {
   }
 
   @Override
-  public Reply call(String server, Command command) throws UnreachableException {
+  public Reply call(String name, Command command) throws UnreachableException {
+    String server = resolved(name);
     int call = numbered();
     // Outside the lock, because a test's hook may be slow.
     before().at(call, server, command);
@@ -442,6 +454,26 @@ public final class MemoryServers implements Servers {
     } finally {
       after().at(call, server, command); // also if the server is down
     }
+  }
+
+  /** This group without the hooks and the numbering, for calls that are not part of a run. */
+  public Servers unobserved() {
+    return new Servers() {
+      @Override
+      public Reply call(String name, Command command) throws UnreachableException {
+        return answered(resolved(name), command);
+      }
+
+      @Override
+      public CatalogView catalog() {
+        return MemoryServers.this.catalog();
+      }
+    };
+  }
+
+  /** The catalog's only node is always its leader. */
+  private static String resolved(String name) {
+    return name.equals(CATALOG) ? "c0" : name;
   }
 
   private synchronized int numbered() {

@@ -53,7 +53,10 @@ final class CatalogLeader {
   private final Time time;
   private volatile String current;
 
-  /** The host from which a catalog node last connected. */
+  /** The name of the single node that last answered. */
+ private volatile Optional<String> name = Optional.empty();
+
+/** The host from which a catalog node last connected. */
   private volatile Optional<String> caller = Optional.empty();
 
   CatalogLeader(
@@ -74,7 +77,11 @@ final class CatalogLeader {
     return current;
   }
 
-  void calledFrom(String host) {
+  Optional<String> name() {
+ return name;
+ }
+
+void calledFrom(String host) {
     caller = Optional.of(host);
   }
 
@@ -87,14 +94,19 @@ final class CatalogLeader {
     Membership known = group.get();
     List<String> nodes = known.nodes().stream().map(ServerRecord::address).toList();
     if (known.isReplicated()) return new Search(command, limit, nodes).run();
-    Reply reply = lines.ask("the catalog at " + current, () -> openAny(known), command, limit);
+    Reply reply = lines.ask("the catalog at " + current, () -> named(openAny(known)), command, limit);
     // The copy may predate the other nodes.
     return reply instanceof Reply.NotLeader hint
         ? new Search(command, limit, hint.nodes()).run()
         : reply;
   }
 
-  private Channel openAny(Membership known)
+  private Channel named(Channel channel) {
+ name = Optional.of(channel.peer().name());
+ return channel;
+ }
+
+private Channel openAny(Membership known)
       throws RefusedException, UnreachableException, InterruptedException {
     try {
       return dialer.openCatalog(current);

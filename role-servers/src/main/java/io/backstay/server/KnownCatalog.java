@@ -109,7 +109,12 @@ final class KnownCatalog {
     leader.calledFrom(host);
   }
 
-  Membership membership() {
+  /** Name of a single node. Empty until the first successful contact. */
+ Optional<String> name() {
+ return leader.name();
+ }
+
+Membership membership() {
     return newest.map(CatalogView::membership).orElse(Membership.UNKNOWN);
   }
 

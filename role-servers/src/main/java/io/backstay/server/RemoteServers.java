@@ -186,12 +186,11 @@ public final class RemoteServers implements Servers, AutoCloseable {
   }
 
   private Optional<String> addressIn(CatalogView view, String server) {
-    // A single node is where it last answered, even if its record has another address.
-    boolean isOnlyNode =
-        view.membership().nodes().stream().map(ServerRecord::name).toList().equals(List.of(server));
-    return isOnlyNode
-        ? Optional.of(catalog.address())
-        : view.server(server).map(ServerRecord::address);
+    // A single node is where it last answered, even if it has another address in its record, or no
+    // record yet.
+    List<String> nodes = view.membership().nodes().stream().map(ServerRecord::name).toList();
+    boolean isOnlyNode = nodes.isEmpty() ? catalog.name().equals(Optional.of(server)) : nodes.equals(List.of(server));
+    return isOnlyNode ? Optional.of(catalog.address()) : view.server(server).map(ServerRecord::address);
   }
 
   private Optional<String> newAddressOf(String server, String address) throws InterruptedException {

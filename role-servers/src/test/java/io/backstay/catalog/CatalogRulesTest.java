@@ -452,7 +452,7 @@ class CatalogRulesTest {
             null,
             Optional.empty(),
             null,
-            Optional.empty());
+            Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
     CatalogState state =
         after(
             CatalogState.of(snapshot, 1),

@@ -41,7 +41,7 @@ class CatalogServiceTest {
 
   /** Rule K5: the role in a certificate decides which commands are allowed. */
   @Test
-  void onlyOperatorsAndWorkersChangeVolumes() throws IOException {
+  void onlyOperatorsAndWorkersChangeVolumes() throws Exception {
     catalog.start();
     Set<Role> mayChange = EnumSet.of(Role.OPERATOR, Role.WORKER);
     for (Role role : Role.values()) {
@@ -55,17 +55,17 @@ class CatalogServiceTest {
 
   /** Rule K5. */
   @Test
-  void onlyOperatorsAndTheCatalogItselfWriteServers() throws IOException {
+  void onlyOperatorsWriteServers() throws Exception {
     catalog.start();
     for (Role role : Role.values()) {
       assertThat(isAllowed(role, new Command.WriteServer(server("a0", 1), 0)))
-          .isEqualTo(role == Role.OPERATOR || role == Role.CATALOG);
+          .isEqualTo(role == Role.OPERATOR);
     }
   }
 
   /** Rule K5. */
   @Test
-  void everyRoleOfTheGroupReadsTheCatalog() throws IOException {
+  void everyRoleOfTheGroupReadsTheCatalog() throws Exception {
     catalog.start();
     for (Role role : Role.values()) {
       assertThat(isAllowed(role, new Command.ReadCatalog()))
@@ -76,7 +76,7 @@ class CatalogServiceTest {
 
   /** Rule K1: a connection of another group gets no answers. */
   @Test
-  void aPeerOfAnotherGroupIsRefused() throws IOException {
+  void aPeerOfAnotherGroupIsRefused() throws Exception {
     catalog.start();
     assertThatThrownBy(
             () -> catalog.answer(new Peer("other", "o", Role.OPERATOR), new Command.ReadCatalog()))
@@ -201,13 +201,11 @@ class CatalogServiceTest {
     return metrics.get("backstay.catalog." + name).gauge().value();
   }
 
-  private Reply ask(Command command) throws RefusedException, IOException {
+  private Reply ask(Command command) throws RefusedException, IOException, InterruptedException {
     return catalog.answer(OPERATOR, command);
   }
 
-  private boolean isAllowed(Role role, Command command) throws IOException {
-    try {
-      catalog.answer(new Peer("g", "somebody", role), command);
+  private boolean isAllowed(Role role, Command command) throws IOException, InterruptedException { try { catalog.answer(new Peer("g", "somebody", role), command);
       return true;
     } catch (RefusedException e) {
       assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_AUTHORISED);

@@ -1,5 +1,10 @@
 package io.backstay.catalog;
 
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
+import java.util.List;
+import io.backstay.wire.Reply;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static io.backstay.catalog.Catalogs.NOON;
 import static io.backstay.catalog.Catalogs.UNSIGNED;
 import static io.backstay.catalog.Catalogs.after;
@@ -39,7 +44,7 @@ class FormerCatalogTest {
             withVolume("vol0"),
             new Command.WriteServer(server("a0", 1), 0),
             new Command.WriteSchedule(schedule("nightly", 0, false)));
-    new CatalogCopy(NOON, before.records()).store(directory);
+    copyOf(before).store(directory);
     // These changes are missing in the copy.
     CatalogState lost = before;
     for (int i = 0; i < 100; i++) {
@@ -65,7 +70,7 @@ class FormerCatalogTest {
   @Test
   void aRecoveredCatalogStartsAHistoryThatForksAtTheCopy() throws Exception {
     CatalogState before = withVolume("vol0");
-    new CatalogCopy(NOON, before.records()).store(directory);
+    copyOf(before).store(directory);
     CatalogState begun = begun();
     assertThat(begun.mark().continues(before.mark())).isTrue();
     CatalogState original = after(before, reserve("vol0", OperationKind.FULL_BACKUP, "run"));
@@ -76,8 +81,23 @@ class FormerCatalogTest {
   /** It is possible that no backup of the volume has run since the recovery. */
   @Test
   void aVolumeCanBeClearedImmediately() throws Exception {
-    new CatalogCopy(NOON, withVolume("vol0").records()).store(directory);
+    copyOf(withVolume("vol0")).store(directory);
     Command.Reserve clear = reserve("vol0", OperationKind.CLEAR_VOLUME, "run");
     assertThat(reserved(Catalogs.decide(begun(), clear).reply()).volume()).isEqualTo("vol0");
+  }
+
+  /** Rule C4. */
+  @Test
+  void aCopyWhoseRecordsWereAlteredStartsNoCatalog() throws Exception {
+    Reply.CatalogRecords honest = copyOf(withVolume("vol0")).records();
+    Reply.CatalogRecords forged = honest.withVolumes(withVolume("vol1").records().protections(), List.of());
+    new CatalogCopy(NOON, forged).store(directory);
+
+    assertThatThrownBy(this::begun).hasMessageContaining("does not match its signature");
+  }
+
+  private static CatalogCopy copyOf(CatalogState state) {
+    Reply.CatalogRecords records = state.records();
+    return new CatalogCopy(NOON, records.provenBy(UNSIGNED.sign(Cbor.write(CatalogProof.of(records)))));
   }
 }

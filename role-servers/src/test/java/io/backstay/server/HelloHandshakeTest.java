@@ -64,7 +64,7 @@ class HelloHandshakeTest {
   }
 
   private static Agreement agreed(int version, int theirMax) {
-    return new Agreement(version, "test " + theirMax, Optional.empty());
+    return new Agreement(version, "test " + theirMax, Optional.empty(), Optional.empty());
   }
 
   /** For example an archive that returns from a rehearsal (rule J3). */

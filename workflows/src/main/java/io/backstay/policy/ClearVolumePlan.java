@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  *     until the storage server has removed the volume
  */
 public record ClearVolumePlan(Head head, String volume, String storage, List<String> servers)
-    implements Plan {
+    implements Plan.Kept {
   public ClearVolumePlan {
     servers = List.copyOf(servers);
   }

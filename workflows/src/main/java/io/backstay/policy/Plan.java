@@ -28,8 +28,8 @@ public interface Plan {
   }
 
   /**
-   * A plan that chooses a point. A run that is started again keeps it, because another point may be
-   * the newest by then (rule C1).
+   * A plan that a run keeps if it is started again (rule C1), because it could not be made a second
+   * time: another point may be the newest by then, or the run has removed what it planned from.
    */
   interface Kept extends Plan {}
 

@@ -11,7 +11,7 @@ import java.util.List;
  * @param archives reachable archives that had the volume
  */
 public record UndeletePlan(Head head, ProtectionRecord record, long epoch, List<String> archives)
-    implements Plan {
+    implements Plan.Kept {
   public UndeletePlan {
     archives = List.copyOf(archives);
   }

@@ -127,8 +127,8 @@ final class OpenRuns {
       Optional<LatestRun> same =
           latest.filter(one -> one.originalRunId().equals(run.originalRunId()));
       if (same.filter(LatestRun::open).isPresent()) shareCancellation(run, same.get());
-      else if (same.isPresent() || latest.filter(other -> isSuccessor(other, run)).isPresent())
-        forget(run);
+      else if (same.isPresent()) finish(run, same.get());
+      else if (latest.filter(other -> isSuccessor(other, run)).isPresent()) forget(run);
       else if (run.cancelled()) abandon(run);
       else restart(run);
     }
@@ -156,6 +156,20 @@ final class OpenRuns {
                   .build());
   }
 
+  /** A restarted run skips the steps that are done, and so may not release their reservation. */
+  private void finish(OpenRun run, LatestRun ended)
+      throws RefusedException, IOException, InterruptedException {
+    if (ended.began().getMemo().containsFields(LatestRun.MEMO_ORIGINAL_RUN))
+      releaseAll(run, servers.catalog());
+    forget(run);
+  }
+
+  private void releaseAll(OpenRun run, CatalogView view)
+      throws RefusedException, IOException, InterruptedException {
+    for (Reservation held : view.reservations())
+      if (held.originalRunId().equals(run.originalRunId())) release(held);
+  }
+
   private void forget(OpenRun run) throws RefusedException, IOException, InterruptedException {
     servers.tell(Servers.CATALOG, new Command.ForgetRun(run.originalRunId()));
   }
@@ -181,8 +195,7 @@ final class OpenRuns {
         servers.call(one.server(), new Command.ReleaseHold(one.operation(), one.volume()));
       }
     servers.tell(Servers.CATALOG, new Command.EndRun(run.originalRunId()));
-    for (Reservation held : view.reservations())
-      if (held.originalRunId().equals(run.originalRunId())) release(held);
+    releaseAll(run, view);
     forget(run);
     LOG.info("{} was cancelled, so it is not started again", run.workflowId());
   }

@@ -74,8 +74,9 @@ final class RunKeeper extends WorkerInterceptorBase {
 
   void look() throws InterruptedException {
     try {
-      runs.reconcile();
+      // First, so that a restarted run does not meet the reservations of its lost children.
       runs.releaseOrphans();
+      runs.reconcile();
       for (RunKey run : List.copyOf(unstored.keySet())) record(run);
       if (isBehind.getAndSet(false)) runs.recordAll();
     } catch (RefusedException | IOException | RuntimeException e) {

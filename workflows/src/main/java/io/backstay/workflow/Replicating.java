@@ -51,7 +51,7 @@ record Replicating(RunSteps steps, Replicate.Input input) {
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
     for (String server : plan.told())
-      steps.tell(server, "record/" + server, epoch, signed, "about the replica of " + volume);
+      steps.tell(server, epoch, signed);
     return plan;
   }
 }

@@ -1,5 +1,7 @@
 package io.backstay.worker;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.MemoryServers.Interruption;
@@ -79,6 +81,23 @@ class InterruptionTest {
           moment == Moment.BEFORE ? at : nothing, moment == Moment.AFTER ? at : nothing);
     }
 
+    /** The latch opens when the worker is dead. */
+    CountDownLatch killAt(int call, Moment moment, Supplier<TestGroup.TestWorker> worker) {
+      CountDownLatch dead = new CountDownLatch(1);
+      interruptAt(
+          call,
+          moment,
+          (_, server, _) -> {
+            try {
+              worker.get().die();
+            } finally {
+              dead.countDown();
+            }
+            throw new UnreachableException("the worker died asking " + server, null);
+          });
+      return dead;
+    }
+
     void awaitInterruption(CountDownLatch interrupted) throws InterruptedException {
       assertThat(interrupted.await(TestGroup.LONG_ENOUGH.toSeconds(), TimeUnit.SECONDS))
           .as("%s reaches its call; it made %s", name, group.servers.journal())
@@ -91,6 +110,10 @@ class InterruptionTest {
 
     void assertDone(Outcome outcome) {
       assertThat(outcome).as(name).isInstanceOf(Outcome.Completed.class);
+      assertDone();
+    }
+
+    void assertDone() {
       assertThat(scenario.done().test(group.servers)).as(name + " is done").isTrue();
       if (Scenario.WITH_CHILDREN.contains(scenario)) group.until(group.servers::isSteady);
       assertThat(group.servers.isSteady()).as(name + " is steady").isTrue();
@@ -226,24 +249,60 @@ class InterruptionTest {
         "death",
         (attempt, call, moment) -> {
           TestGroup.TestWorker first = attempt.group.startWorker();
-          CountDownLatch dead = new CountDownLatch(1);
-          attempt.interruptAt(
-              call,
-              moment,
-              (_, server, _) -> {
-                try {
-                  first.die();
-                } finally {
-                  dead.countDown();
-                }
-                throw new UnreachableException("the worker died asking " + server, null);
-              });
+          CountDownLatch dead = attempt.killAt(call, moment, () -> first);
           Started started = attempt.group.begin(attempt.scenario.input());
           attempt.awaitInterruption(dead);
           attempt.group.startWorker();
           attempt.assertDone(attempt.group.await(started));
           attempt.assertNothingWasCancelled();
         });
+  }
+
+  /** Rule C1: an empty Temporal gets the run from the catalog, and the run finds its own work. */
+  @Sampled
+  @Test
+  void losingTemporalsDatabaseAtAnyStepChangesNothing() throws Exception {
+    tryEverywhere(
+        Scenario.ALL,
+        "emptied",
+        (attempt, call, moment) -> {
+          CompletableFuture<TestGroup.TestWorker> first = new CompletableFuture<>();
+          CountDownLatch dead = attempt.killAt(call, moment, first::join);
+          Started started = attempt.group.begin(attempt.scenario.input());
+          // As the command line does. Otherwise, a busy worker might record the run too late.
+          attempt.group.runs.keep(started.run(), attempt.group.servers.unobserved());
+          first.complete(attempt.group.startRecordingWorker());
+          attempt.awaitInterruption(dead);
+          try (TestGroup next = attempt.group.inEmptyTemporal()) {
+            assertContinues(attempt, started, next);
+          }
+        });
+  }
+
+  private static void assertContinues(Attempt attempt, Started lost, TestGroup next)
+      throws Exception {
+    String original = lost.run().runId();
+    boolean hasChildren = Scenario.WITH_CHILDREN.contains(attempt.scenario);
+    // Children begin anew: they stop the operations of the lost ones, whose holds expire.
+    if (hasChildren) next.servers.expireHolds();
+    // A run that destroys data ends in the catalog before it ends in Temporal (rule K11).
+    boolean hasEnded = next.servers.endedRuns().contains(original);
+    OpenRuns open = next.openRuns();
+    open.releaseOrphans();
+    open.reconcile();
+    next.startRecordingWorker();
+    if (hasEnded) {
+      assertThat(next.runs.last(lost.run().workflowId())).as(attempt.name).isEmpty();
+      attempt.assertDone();
+    } else {
+      Outcome outcome = next.awaitRestarted(lost);
+      open.reconcile();
+      attempt.assertDone(outcome);
+    }
+    if (!hasChildren) attempt.assertNothingWasCancelled();
+    assertThat(next.servers.openRuns())
+        .as(attempt.name)
+        .noneMatch(run -> run.originalRunId().equals(original));
   }
 
   /** Rule K4: a call or its reply is lost. */

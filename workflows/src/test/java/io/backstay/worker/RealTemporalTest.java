@@ -24,7 +24,6 @@ import io.temporal.api.workflowservice.v1.GetWorkflowExecutionHistoryRequest;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -115,12 +114,12 @@ class RealTemporalTest {
 
   /** Rule N10. */
   @Test
-  void nothingStartsOnATemporalServerThatTheGroupIsLeaving() throws Exception {
+  void nothingStartsOnATemporalServerThatTheGroupHasLeft() throws Exception {
     try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "leaving")) {
-      group.runs.leave(Instant.now().plusSeconds(600), group.servers);
+      group.runs.leave(group.servers);
       assertThatThrownBy(() -> group.runs.start(INPUT))
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("moving to another Temporal server");
+          .hasMessageContaining("has moved to another Temporal server");
       group.runs.arrive();
       assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
     }

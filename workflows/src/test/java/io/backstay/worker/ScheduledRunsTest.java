@@ -61,15 +61,22 @@ class ScheduledRunsTest {
   }
 
   private void schedule(String name, When when) throws Exception {
+    schedule(name, when, Instant.now());
+  }
+
+  private void schedule(String name, When when, Instant since) throws Exception {
     new CatalogSchedules(group.servers)
-        .write(
-            new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), when, false, Instant.EPOCH));
+        .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), when, false, since));
     group.runs.schedules(group.servers).reconcile();
   }
 
   private ScheduleInfo told(String name) {
+    return told(GROUP, name);
+  }
+
+  private ScheduleInfo told(String namespace, String name) {
     return ScheduleClient.newInstance(
-            stubs, ScheduleClientOptions.newBuilder().setNamespace(GROUP).build())
+            stubs, ScheduleClientOptions.newBuilder().setNamespace(namespace).build())
         .getHandle(name)
         .describe()
         .getInfo();
@@ -100,6 +107,35 @@ class ScheduledRunsTest {
         .as("not all schedules at the full hour")
         .anyMatch(at -> !at.equals(at.truncatedTo(ChronoUnit.MINUTES)));
     assertThat(next("noon")).isEqualTo(times("11:40", "12:00", "12:20"));
+  }
+
+  /** Rule C2. Temporal has never seen these schedules, as if it had lost its database. */
+  @Test
+  void anEmptyTemporalMakesUpOneRoundOfAScheduleThatMissedSome() throws Exception {
+    Instant now = Instant.now();
+    Instant due = now.minus(Duration.ofHours(2)).truncatedTo(ChronoUnit.MINUTES);
+    When daily = new When.Daily(due.atZone(TOKYO).toLocalTime(), TOKYO);
+    schedule("added", daily, now);
+    schedule("missed", daily, Instant.EPOCH);
+
+    group.until(() -> told("missed").getNumActions() > 0);
+    ScheduleActionResult round = told("missed").getRecentActions().getFirst();
+    assertThat(round.getScheduledAt().truncatedTo(ChronoUnit.MINUTES)).isEqualTo(due);
+    RunKey run = group.runs.schedules(group.servers).found("missed").get().lastRun().get();
+    group.runs.keep(run, group.servers);
+    group.runs.terminate(run, "further rounds would wait for this one");
+    assertThat(told("missed").getNumActions()).isEqualTo(1);
+    assertThat(told("added").getNumActions()).isZero();
+
+    // The catalog now knows that this round began, so the next empty Temporal does not repeat it.
+    try (GroupAtRealTemporal next = new GroupAtRealTemporal(temporal, "next")) {
+      next.runs.arrive();
+      schedule("witness", daily, Instant.EPOCH);
+      Schedules schedules = next.runs.schedules(group.servers);
+      schedules.reconcile();
+      group.until(() -> told("next", "witness").getNumActions() > 0);
+      assertThat(told("next", "missed").getNumActions()).isZero();
+    }
   }
 
   /** Rule G7. The first round never ends, because it waits for s1. */

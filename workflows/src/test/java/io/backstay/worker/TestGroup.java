@@ -1,5 +1,8 @@
 package io.backstay.worker;
 
+import java.util.function.Function;
+import io.backstay.activity.Holders;
+import io.temporal.common.interceptors.WorkerInterceptor;
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED;
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_TASK_COMPLETED;
 
@@ -57,8 +60,8 @@ import java.util.function.BooleanSupplier;
 final class TestGroup implements AutoCloseable {
   static final Duration LONG_ENOUGH = Duration.ofSeconds(120);
 
-  final QuickTime time = new QuickTime();
-  final MemoryServers servers = new MemoryServers(time);
+  final QuickTime time;
+  final MemoryServers servers;
   final SimpleMeterRegistry metrics = new SimpleMeterRegistry();
   final Runs runs;
   private final TestWorkflowEnvironment temporal;
@@ -67,6 +70,22 @@ final class TestGroup implements AutoCloseable {
   private final List<TestWorker> workers = new ArrayList<>();
 
   private TestGroup(TestWorkflowEnvironment temporal, boolean own, String namespace) {
+    this(temporal, own, namespace, new QuickTime());
+  }
+
+  private TestGroup(
+      TestWorkflowEnvironment temporal, boolean own, String namespace, QuickTime time) {
+    this(temporal, own, namespace, time, new MemoryServers(time));
+  }
+
+  private TestGroup(
+      TestWorkflowEnvironment temporal,
+      boolean own,
+      String namespace,
+      QuickTime time,
+      MemoryServers servers) {
+    this.time = time;
+    this.servers = servers;
     this.temporal = temporal;
     this.own = own;
     this.namespace = namespace;
@@ -106,10 +125,42 @@ final class TestGroup implements AutoCloseable {
     return group;
   }
 
+  /** The same servers with a Temporal that knows none of their runs, and without a worker. */
+  TestGroup inEmptyTemporal() {
+    return new TestGroup(temporal, false, namespace + "-emptied", time, servers);
+  }
+
   TestWorker startWorker() {
-    TestWorker worker = new TestWorker();
+    TestWorker worker = new TestWorker(stubs -> new TemporalHolders(stubs, namespace), _ -> List.of());
     workers.add(worker);
     return worker;
+  }
+
+  /**
+   * A worker that records its runs and their plans in the catalog (rule C1). The test decides when
+   * the catalog is compared with Temporal: see {@link #openRuns()}.
+   */
+  TestWorker startRecordingWorker() {
+    TestWorker worker =
+        new TestWorker(
+            stubs -> openRuns(stubs).holders(),
+            stubs -> List.of(new RunKeeper(openRuns(stubs), time)));
+    workers.add(worker);
+    return worker;
+  }
+
+  OpenRuns openRuns() {
+    return openRuns(temporal.getWorkflowServiceStubs());
+  }
+
+  private OpenRuns openRuns(WorkflowServiceStubs stubs) {
+    return new OpenRuns(servers.unobserved(), stubs, namespace, time);
+  }
+
+  /** Waits for the run that continues a lost one. */
+  Outcome awaitRestarted(Started lost) throws UnreachableException {
+    RunKey next = runs.continuing(lost.run().workflowId(), lost.run().runId()).orElseThrow();
+    return await(new Started(next, lost.how(), lost.inputHash()));
   }
 
   Started begin(RunInput<?> input) throws UnreachableException, RefusedException {
@@ -333,7 +384,9 @@ final class TestGroup implements AutoCloseable {
     private final WorkflowServiceStubs stubs;
     private final WorkerFactory factory;
 
-    TestWorker() {
+    TestWorker(
+        Function<WorkflowServiceStubs, Holders> holders,
+        Function<WorkflowServiceStubs, List<WorkerInterceptor>> interceptors) {
       stubs =
           WorkflowServiceStubs.newServiceStubs(
               WorkflowServiceStubsOptions.newBuilder()
@@ -349,14 +402,14 @@ final class TestGroup implements AutoCloseable {
                   .setDataConverter(RunPayloads.converter())
                   .setWorkerHeartbeatInterval(Duration.ofSeconds(-1))
                   .build());
-      factory = WorkerFactory.newInstance(client, BackstayWorker.factoryOptions(time));
+      WorkerInterceptor[] more = interceptors.apply(stubs).toArray(WorkerInterceptor[]::new);
+      factory = WorkerFactory.newInstance(client, BackstayWorker.factoryOptions(time, more));
       Worker worker =
           factory.newWorker(
               Runs.TASK_QUEUE,
               BackstayWorker.workerOptions(WorkerSettings.TemporalKind.TEST_SERVER));
       Registration.workflows(worker);
-      Registration.activities(
-          worker, servers, new TemporalHolders(stubs, namespace), () -> true, metrics, time);
+      Registration.activities(worker, servers, holders.apply(stubs), () -> true, metrics, time);
       factory.start();
     }
 

@@ -33,6 +33,9 @@ public final class DemoDirectory implements Closeable {
   /** Marks a demo directory. Contains the demo's process id while it runs, or "kept". */
   private static final String MARK = "backstay-demo";
 
+  /** The group's directory. Those of further hosts have this name with a suffix. */
+  private static final String GROUP = "group";
+
   private static final String KEPT = "kept";
   private static final String PREFIX = "backstay-demo-";
   private static final long BYTES_NEEDED = 2500L << 20;
@@ -64,7 +67,7 @@ public final class DemoDirectory implements Closeable {
   }
 
   public Layout layout() {
-    return new Layout(directory.resolve("group"));
+    return new Layout(directory.resolve(GROUP));
   }
 
   public Path resolve(String name) {
@@ -150,7 +153,9 @@ public final class DemoDirectory implements Closeable {
   }
 
   private static void remove(Shell shell, Path demo) throws IOException, InterruptedException {
-    new Group(new Layout(demo.resolve("group")), shell.launch(), shell.time()).kill();
+    try (DirectoryStream<Path> hosts = Files.newDirectoryStream(demo, GROUP + "*")) {
+      for (Path host : hosts) new Group(new Layout(host), shell.launch(), shell.time()).kill();
+    }
     List<Path> all;
     try (Stream<Path> walk = Files.walk(demo)) {
       all = walk.sorted(Comparator.reverseOrder()).toList();

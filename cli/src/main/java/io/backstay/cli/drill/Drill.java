@@ -23,15 +23,17 @@ import java.util.function.Consumer;
  */
 record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
   /** Must match the volume name in the file paths of {@link DrillKind}. */
-  private static final String VOLUME = "drill";
+  static final String VOLUME = "drill";
 
-  private static final int WRITES = 200;
+  static final int WRITES = 200;
 
   /**
    * The result (docs/schemas/drill.json).
    *
-   * @param diagnosisSeconds time from the failure until {@code doctor} reported it
-   * @param recoverySeconds time from the diagnosis until all copies were healthy and proven
+   * @param diagnosisSeconds time from the failure until {@code doctor} reported it; for a lost
+   *     leader, until another node led
+   * @param recoverySeconds time from the diagnosis until all copies were healthy and proven; for a
+   *     lost leader, from its restart until it had caught up
    * @param writes number of writes by the client during the drill
    * @param longestWaitSeconds duration of the slowest write
    * @param bytesCompared bytes compared at each archive; all of them matched

@@ -47,6 +47,9 @@ import picocli.CommandLine.Spec;
           + " storage server has no record of the volume), volume-lost (the volume's data is lost), disks-lost (two of the six disks of a pool fail, and return later),"
           + " 'all', or 'report' for the results of all drills.",
       "",
+      "'leader-lost' starts three hosts on this machine, and kills the leader of their catalog. It"
+          + " runs about 15 processes, so 'all' does not include it.",
+      "",
       "'restore' runs in your own group: the newest point of --volume is restored to a"
           + " scratch file on the archive, read back and compared, and the file is deleted."
           + " 'report' shows how long the restore took and how old the point was."
@@ -54,6 +57,7 @@ import picocli.CommandLine.Spec;
     footer = {
       "  backstay drill archive-lost",
       "  backstay drill all",
+      "  backstay drill leader-lost",
       "  backstay drill restore --volume vol0",
       "  backstay drill report"
     })
@@ -101,24 +105,41 @@ public final class DrillCommand extends ShellCommand {
       throw new ParameterException(
           spec.commandLine(), "--volume and --archive apply only to 'drill restore'");
     if (isRestore) return run(new RestoreDrill.Input(volume, archive));
+    List<Drill.Result> results =
+        kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
+    shell.output().list(results, () -> text(results));
+    return 0;
+  }
+
+  private List<Drill.Result> rehearseLostFiles() throws Exception {
     Optional<DrillKind> one = DrillKind.of(kind);
     if (one.isEmpty() && !kind.equals("all"))
       throw new ParameterException(
           spec.commandLine(),
-          "'%s' is not one of %s, all, restore, report"
-              .formatted(kind, String.join(", ", DrillKind.words())));
+          "'%s' is not one of %s, %s, all, restore, report"
+              .formatted(kind, String.join(", ", DrillKind.words()), LeaderDrill.KIND));
     List<Drill.Result> results = new ArrayList<>();
     for (DrillKind each : one.map(List::of).orElse(List.of(DrillKind.values())))
       try (DemoDirectory place = place()) {
-        ScratchGroup group =
-            new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.time());
         Drill.Result result =
-            new Drill(group, sizeBytes, shell.output()::say).run(each, Version.software());
+            new Drill(group(place), sizeBytes, shell.output()::say).run(each, Version.software());
         write(result);
         results.add(result);
       }
-    shell.output().list(results, () -> text(results));
-    return 0;
+    return results;
+  }
+
+  private Drill.Result rehearseLostLeader() throws Exception {
+    try (DemoDirectory place = place()) {
+      Drill.Result result =
+          new LeaderDrill(group(place), sizeBytes, shell.output()::say).run(Version.software());
+      write(result);
+      return result;
+    }
+  }
+
+  private ScratchGroup group(DemoDirectory place) {
+    return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.time());
   }
 
   /**

@@ -17,8 +17,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -31,17 +33,20 @@ import picocli.CommandLine.Parameters;
     description = {
       "Simulate failures in a running group, to see what your users, monitoring and"
           + " administrators notice. A failure ends automatically after its duration. Only for"
-          + " groups that were created with 'backstay up --test'.",
+          + " groups that were created with 'backstay up --test'. Run the command on the server's"
+          + " host. As a SERVER, 'leader' stands for the catalog node that leads now.",
       "",
       "In Backstay's source directory, './backstay test' without arguments runs the test suite."
     },
     footer = {
       "  backstay test fail-server a0 --duration 5m",
       "  backstay test partition s0 p0 --duration 1m",
+      "  backstay test fail-server leader",
       "  backstay test end"
     })
 public final class TestCommands {
   private static final Duration DURATION_MAX = Duration.ofDays(1);
+  private static final String LEADER = "leader";
 
   private TestCommands() {}
 
@@ -80,17 +85,21 @@ public final class TestCommands {
         description = "Duration of the failure, such as 30s, 5m or 2h. Default: 1m.")
     private String duration;
 
-    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> servers, Optional<String> disk)
+    int begin(Shell shell, SimulatedFailure.Kind kind, List<String> targets, Optional<String> disk)
         throws IOException, InterruptedException, RefusedException {
       Duration length = Span.parse(duration);
-      String attempted = "simulate %s of %s".formatted(kind.word(), String.join(" and ", servers));
+      String attempted = "simulate %s of %s".formatted(kind.word(), String.join(" and ", targets));
       if (length.isZero() || length.compareTo(DURATION_MAX) > 0)
         throw new RefusedException(
             Refusal.of(RefusalCode.BAD_INPUT, "a simulated failure cannot last longer than a day")
                 .attempted(attempted)
                 .found("--duration " + duration)
                 .next("specify a duration such as 5m"));
-      require(shell.group(), servers, attempted);
+      requireTestGroup(shell.group(), attempted);
+      List<String> servers = new ArrayList<>();
+      for (String target : targets)
+        servers.add(target.equals(LEADER) ? leader(shell, attempted) : target);
+      requireServers(shell, servers, attempted);
       if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
       Instant now = shell.time().now().truncatedTo(ChronoUnit.SECONDS);
       SimulatedFailures failures = shell.layout().simulatedFailures();
@@ -119,7 +128,7 @@ public final class TestCommands {
                 .next("specify a disk from 'backstay disk status', or leave out the path"));
     }
 
-    private static void require(GroupFile group, List<String> servers, String attempted)
+    private static void requireTestGroup(GroupFile group, String attempted)
         throws RefusedException {
       if (!group.test())
         throw new RefusedException(
@@ -127,17 +136,50 @@ public final class TestCommands {
                 .attempted(attempted)
                 .found("this group was created without --test")
                 .next("to create a test group: backstay up --test --dir NEW_DIRECTORY"));
+    }
+
+    private static String leader(Shell shell, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      Optional<String> leader = shell.client().catalog().status().leader();
+      return leader.orElseThrow(
+          () ->
+              new RefusedException(
+                  Refusal.of(RefusalCode.UNREACHABLE, "the catalog has no leader")
+                      .attempted(attempted)
+                      .next("backstay catalog status")));
+    }
+
+    /** Only this host's servers see the failure. For a partition, one side is enough. */
+    private static void requireServers(Shell shell, List<String> servers, String attempted)
+        throws IOException, InterruptedException, RefusedException {
+      if (Set.copyOf(servers).size() < servers.size()) throw notTwo(servers);
+      GroupFile group = shell.group();
+      if (servers.stream().allMatch(group::has)) return;
+      List<ServerRecord> all =
+          group.hosts().isEmpty() ? group.servers() : shell.client().servers().all();
+      List<String> names = all.stream().map(ServerRecord::name).toList();
       for (String server : servers)
-        if (!group.has(server))
+        if (!names.contains(server))
           throw new RefusedException(
               Refusal.of(RefusalCode.UNKNOWN_SERVER, "the group has no server named " + server)
                   .attempted(attempted)
-                  .found(
-                      "the group's servers are "
-                          + String.join(
-                              ", ", group.servers().stream().map(ServerRecord::name).toList()))
+                  .found("the group's servers are " + String.join(", ", names))
                   .next("specify one of these servers"));
+      if (servers.stream().anyMatch(group::has)) return;
+      ServerRecord remote = all.get(names.indexOf(servers.getFirst()));
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, remote.name() + " runs on another host")
+              .attempted(attempted)
+              .next("run the command on " + remote.node()));
     }
+  }
+
+  private static RefusedException notTwo(List<String> servers) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.BAD_INPUT, "a partition requires two servers")
+            .attempted("simulate a partition")
+            .found(String.join(" ", servers))
+            .next("backstay test partition s0 p0"));
   }
 
   /** Waits long enough for the servers to notice the change. */
@@ -218,11 +260,7 @@ public final class TestCommands {
     @Override
     public Integer call() throws Exception {
       if (servers.size() != 2 || servers.getFirst().equals(servers.getLast()))
-        throw new RefusedException(
-            Refusal.of(RefusalCode.BAD_INPUT, "a partition requires two servers")
-                .attempted("simulate a partition")
-                .found(String.join(" ", servers))
-                .next("backstay test partition s0 p0"));
+        throw notTwo(servers);
       return lasting.begin(shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
     }
   }

@@ -72,6 +72,12 @@ public class ScratchGroup {
     return time;
   }
 
+  /** Another host on this machine. Its directory is this one's, with the host's name appended. */
+  ScratchGroup beside(String host) {
+    Path other = directory().resolveSibling(directory().getFileName() + "-" + host);
+    return new ScratchGroup(commands, environment, other, time);
+  }
+
   /**
    * Starts the group, which stops when this process exits.
    *

@@ -96,6 +96,13 @@ public final class JoinCommand extends ShellCommand {
       description = "Use the invitation that 'catalog add' has sent. The supervisor does this.")
   private boolean offered;
 
+  @Option(
+      names = "--while",
+      hidden = true,
+      paramLabel = "PID",
+      description = "Stop this host's servers when the specified process exits.")
+  private Optional<Long> onlyWhile = Optional.empty();
+
   @Mixin private ConsoleAddressOptions console;
   @Mixin private PoolOptions pool;
 
@@ -143,7 +150,8 @@ public final class JoinCommand extends ShellCommand {
     Group group = shell.localGroup().processes();
     group.join(joined, shell::note);
     try (GroupConnection connection = new GroupConnection(layout, shell.time())) {
-      group.up(GroupOptions.DEFAULT.with(console.options()).with(disks), connection, shell::note);
+      GroupOptions options = new GroupOptions(Optional.empty(), Optional.empty(), onlyWhile);
+      group.up(options.with(console.options()).with(disks), connection, shell::note);
       byte[] kit = Base64.getDecoder().decode(welcome.kit());
       for (ServerRecord server : welcome.own())
         if (server.role() == Role.ARCHIVE) KitCopies.store(layout, server.name(), kit);

@@ -182,4 +182,27 @@ class KnownHostsTest {
         .asString()
         .contains("host h2");
   }
+
+  @Test
+  void onlyAViewerOfAllVolumesSeesTheCatalogsNodes() {
+    CatalogStatus nodes =
+        new CatalogStatus(
+            Optional.of("c1"), 2, 7, 3, "h1", "h2", 1, Optional.empty(), false, List.of());
+    Overview overview =
+        new Overview(
+            "g",
+            NOW,
+            Health.Level.OK,
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            Optional.of(nodes),
+            StatusReport.State.UP,
+            List.of(),
+            List.of(),
+            Optional.empty());
+
+    assertThat(overview.only("vol0"::equals).catalog()).isEmpty();
+  }
 }

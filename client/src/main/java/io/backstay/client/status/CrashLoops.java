@@ -40,6 +40,7 @@ final class CrashLoops {
   private static final Set<Kind> AWAY =
       Set.of(
           Kind.CATALOG_AWAY,
+          Kind.NODE_AWAY,
           Kind.STORAGE_AWAY,
           Kind.PROXY_AWAY,
           Kind.ARCHIVE_AWAY,

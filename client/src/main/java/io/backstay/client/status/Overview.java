@@ -16,10 +16,11 @@ import java.util.function.Predicate;
  * @param findings in repair order, followed by missing and old restore points
  * @param unknown what could not be determined
  * @param servers empty if the viewer's pass covers only some volumes
+ * @param catalog present if the catalog has several nodes, and the viewer's pass covers all volumes
  * @param temporal the state of the server that runs the workflows
  * @param running operations in progress
  * @param unprotected virtual machines that have no backup
- * @param directory what commands on the catalog's host need as {@code --dir}, if anything
+ * @param directory what commands on the first host need as {@code --dir}, if anything
  */
 public record Overview(
     String group,
@@ -29,6 +30,7 @@ public record Overview(
     List<Advice> findings,
     List<String> unknown,
     List<StatusReport.Server> servers,
+    Optional<CatalogStatus> catalog,
     StatusReport.State temporal,
     List<CurrentOperation> running,
     List<Unprotected> unprotected,
@@ -97,6 +99,7 @@ public record Overview(
           List.of(),
           List.of("which volumes exist: the catalog does not answer"),
           report.servers(),
+          report.catalog(),
           report.temporal().state(),
           List.of(),
           List.of(),
@@ -121,6 +124,7 @@ public record Overview(
         advice,
         unknown,
         List.of(),
+        Optional.empty(),
         temporal,
         running.stream().filter(one -> volumes.test(one.volume())).toList(),
         List.of(),

@@ -57,6 +57,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         findings,
         Stream.concat(diagnosis.unknown().stream(), silentHosts()).toList(),
         report.servers(),
+        report.catalog(),
         report.temporal().state(),
         report.operations(),
         unprotected(byRow.keySet()),

@@ -85,27 +85,18 @@ public final class OverviewEvents {
   }
 
   private static Map<String, Object> fields(Overview overview) {
-    return Map.of(
-        "group",
-        overview.group(),
-        "time",
-        overview.time(),
-        "level",
-        overview.level(),
-        "findings",
-        overview.findings(),
-        "unknown",
-        overview.unknown(),
-        "servers",
-        overview.servers(),
-        "temporal",
-        overview.temporal(),
-        "running",
-        overview.running(),
-        "unprotected",
-        overview.unprotected(),
-        "directory",
-        overview.directory());
+    return Map.ofEntries(
+        Map.entry("group", overview.group()),
+        Map.entry("time", overview.time()),
+        Map.entry("level", overview.level()),
+        Map.entry("findings", overview.findings()),
+        Map.entry("unknown", overview.unknown()),
+        Map.entry("servers", overview.servers()),
+        Map.entry("catalog", overview.catalog()),
+        Map.entry("temporal", overview.temporal()),
+        Map.entry("running", overview.running()),
+        Map.entry("unprotected", overview.unprotected()),
+        Map.entry("directory", overview.directory()));
   }
 
   /** JSON escapes line breaks, so the data is always a single line. */

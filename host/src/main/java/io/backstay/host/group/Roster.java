@@ -48,7 +48,9 @@ public final class Roster {
     List<Seat> seats = new ArrayList<>();
     for (Role role : ROLES) {
       List<String> names = names(role);
-      int least = role == Role.GATEWAY ? 0 : 1;
+      // A host that has become the first one may rely on the other hosts' servers.
+      boolean isElsewhere = role.storesVolumes() && !named(role, taken).isEmpty();
+      int least = role == Role.GATEWAY || isElsewhere ? 0 : 1;
       int number = wished.getOrDefault(role, Math.max(least, names.size()));
       if (number < names.size()) throw tooMany(role, number, names);
       seats.addAll(more(role, number - names.size()));

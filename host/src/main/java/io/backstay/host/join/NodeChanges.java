@@ -93,14 +93,11 @@ public final class NodeChanges {
     requireHosts(known, hosts, attempted);
     requireCount(known, hosts, attempted);
     requireUpgraded(hosts, attempted);
-    for (String host : hosts) if (nodeOn(known, host).isEmpty()) invite(known, host);
-    for (String host : hosts)
-      await(
-          JOIN_MAX,
-          attempted,
-          "%s has not started its node; on that host, see logs/join.out in the group's directory"
-              .formatted(host),
-          () -> nodeOn(NodeLists.current(servers), host).isPresent());
+    for (String host : hosts) {
+      if (nodeOn(known, host).isPresent()) continue;
+      invite(known, host);
+      await(JOIN_MAX, attempted, "%s has not started its node; on that host, see logs/join.out in the group's directory".formatted(host), () -> nodeOn(NodeLists.current(servers), host).isPresent());
+    }
 
     Membership enrolled = NodeLists.current(servers);
     Set<String> named =

@@ -128,13 +128,15 @@ public final class Supervisor {
     SideProcess upkeep =
         side("upkeep", UPKEEP_EVERY, () -> hasOtherHosts(layout), "server", "upkeep");
     HostRole role = new HostRole(layout, new Stop(processes, time), time);
+    // Joining replaces this supervisor, and the next one must have the same lifetime.
+    List<String> joining = new ArrayList<>(List.of("join", "--offered"));
+    onlyWhile.ifPresent(pid -> joining.addAll(List.of("--while", Long.toString(pid))));
     SideProcess join =
         side(
             "join",
             ADMIT_EVERY,
             () -> OfferedInvitation.file(layout, group).isPresent(),
-            "join",
-            "--offered");
+            joining.toArray(String[]::new));
     SideProcess notifications =
         side("notify", NOTIFY_EVERY, () -> Files.exists(layout.notifications()), "notify", "send");
     List<Chore> chores = new ArrayList<>();

@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-class CatalogStoreTest {
+class FileStoreTest {
   private static final long NEVER = Long.MAX_VALUE;
   private static final String LOG = "/catalog/log-0000000001";
   private static final String SNAPSHOT = "snapshot-0000000001";

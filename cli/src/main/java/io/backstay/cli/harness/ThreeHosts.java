@@ -1,0 +1,131 @@
+package io.backstay.cli.harness;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.client.status.SimulatedFailure;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * A test group with catalog nodes on three hosts. Each host is a directory on this machine, with a
+ * loopback address of its own. All of them stop when this process exits.
+ */
+public final class ThreeHosts {
+  private static final String SECOND = "drill2";
+  private static final String THIRD = "drill3";
+  private static final Duration SETTLED_WITHIN = Duration.ofMinutes(2);
+  private static final Duration DOWN_MAX = Duration.ofHours(1);
+
+  private final ScratchGroup first;
+  private final List<ScratchGroup> hosts;
+  private final Time time;
+
+  private ThreeHosts(List<ScratchGroup> hosts) {
+    this.first = hosts.getFirst();
+    this.hosts = hosts;
+    this.time = first.time();
+  }
+
+  /**
+   * Returns when all three nodes vote.
+   *
+   * @param first the first host, not started yet; the other directories are created beside its own
+   */
+  public static ThreeHosts start(ScratchGroup first, Consumer<String> say)
+      throws IOException, RefusedException {
+    say.accept("starting the first host in " + first.directory());
+    first.up("--test", "--address", "127.0.0.21", "--listen", "127.0.0.21");
+    writeKit(first);
+    say.accept("starting the hosts %s and %s".formatted(SECOND, THIRD));
+    ScratchGroup second = join(first, SECOND, "127.0.0.22");
+    ScratchGroup third = join(first, THIRD, "127.0.0.23");
+    say.accept("$ backstay catalog add %s %s".formatted(SECOND, THIRD));
+    first.succeed("catalog", "add", SECOND, THIRD);
+    return new ThreeHosts(List.of(first, second, third));
+  }
+
+  /** No host can be invited without a kit. */
+  private static void writeKit(ScratchGroup first) throws IOException, RefusedException {
+    Path passphrase = first.directory().resolveSibling("passphrase");
+    Files.writeString(passphrase, "only for this drill");
+    String kit = passphrase.resolveSibling("kit").toString();
+    first.succeed("kit", "write", kit, "--passphrase-file", passphrase.toString());
+  }
+
+  /**
+   * The hosts share 127.0.0.1 for their metrics, and 'catalog add' makes both look for a free port
+   * at the same time. With two servers each, they find different ones: the third host's worker has
+   * the port number that the second host chooses next.
+   */
+  private static ScratchGroup join(ScratchGroup first, String name, String address)
+      throws RefusedException {
+    JsonNode invited =
+        first.succeed(
+            "host", "invite", name, "--address", address, "--archives", "1", "--workers", "1");
+    String pid = Long.toString(ProcessHandle.current().pid());
+    ScratchGroup host = first.beside(name);
+    host.succeed("join", invited.path("line").asText(), "--listen", address, "--while", pid);
+    return host;
+  }
+
+  /** Sends SIGKILL to a server on any host, and keeps it down until {@link #revive}. */
+  public void kill(String server) throws IOException, InterruptedException {
+    ScratchGroup host =
+        hosts.stream().filter(one -> one.process(server).isPresent()).findFirst().orElseThrow();
+    host.kill(server);
+    // The supervisor starts the server again, but it then waits for the end of this failure.
+    Instant now = time.now();
+    host.layout()
+        .simulatedFailures()
+        .begin(
+            new SimulatedFailure(
+                SimulatedFailure.Kind.SERVER, List.of(server), now, now.plus(DOWN_MAX)));
+  }
+
+  /** Lets the killed servers start again. Does not wait for them. */
+  public void revive() throws IOException {
+    for (ScratchGroup host : hosts) host.layout().simulatedFailures().end();
+  }
+
+  /** Waits until a node leads and all nodes are healthy, and returns the leader's name. */
+  public String awaitSettled() throws InterruptedException, RefusedException {
+    return awaitLeader("three healthy nodes", status -> status.exit() == 0);
+  }
+
+  /** Waits until another node leads, and returns its name. */
+  public String awaitSuccessor(String former) throws InterruptedException, RefusedException {
+    return awaitLeader(
+        "a successor of " + former,
+        status -> {
+          JsonNode leader = status.json().path("leader");
+          return leader.isTextual() && !leader.asText().equals(former);
+        });
+  }
+
+  private String awaitLeader(String expected, Predicate<Answer> isExpected)
+      throws InterruptedException, RefusedException {
+    long until = time.nanos() + SETTLED_WITHIN.toNanos();
+    while (true) {
+      Answer status = first.ask("catalog", "status");
+      if (isExpected.test(status)) return status.json().path("leader").asText();
+      if (time.nanos() > until)
+        throw new RefusedException(
+            Refusal.of(
+                    RefusalCode.VERIFICATION_FAILED,
+                    "'backstay catalog status' does not report the expected state")
+                .attempted("wait for %s in %s".formatted(expected, first.directory()))
+                .found(status.toString())
+                .next("run the command again with --keep, and report this as a bug"));
+      time.sleep(ScratchGroup.ASK_EVERY);
+    }
+  }
+}

@@ -1,0 +1,226 @@
+package io.backstay.client.status;
+
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.backstay.client.status.CatalogStatus.Node;
+import io.backstay.client.status.CatalogStatus.Part;
+import io.backstay.client.status.CatalogStatus.State;
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.model.NodeList;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeFacts;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** What {@code catalog status} and {@code doctor} conclude from the nodes' answers (rule C8). */
+class CatalogStatusTest {
+  private static final Instant NOW = Instant.parse("2026-12-22T12:00:00Z");
+  private static final long COMMITTED = 40;
+
+  /** The answer of a healthy node whose leader is c0, until a test changes it. */
+  private static final class Answer {
+    NodeFacts.State state = NodeFacts.State.FOLLOWER;
+    String idSuffix = "@1";
+    long term = 3;
+    long index = COMMITTED;
+    List<NodeFacts.Seen> peers = List.of();
+    Instant clock = NOW;
+    String stateHash = "same";
+    boolean notifies = true;
+    int operators = 2;
+
+    NodeFacts of(String name) {
+      var mark = new CatalogMark(new History("0000000a", List.of()), index);
+      return new NodeFacts(
+          name,
+          state,
+          Optional.of(name + idSuffix),
+          Optional.of("cluster"),
+          term,
+          index,
+          index,
+          Optional.of("c0"),
+          List.of("c0@1", "c1@1", "c2@1"),
+          List.of("c3@1"),
+          peers,
+          Optional.empty(),
+          clock,
+          Optional.empty(),
+          Optional.of(
+              new NodeFacts.Details(
+                  term, Optional.of(mark), stateHash, false, notifies, operators, Optional.empty())));
+    }
+  }
+
+  private final Answer c0 = new Answer();
+  private final Answer c1 = new Answer();
+  private final Answer c2 = new Answer();
+  private final Map<String, Answer> answers = new TreeMap<>(Map.of("c0", c0, "c1", c1, "c2", c2));
+  private final Map<String, ServerRecord> nodes = new TreeMap<>();
+
+  CatalogStatusTest() {
+    c0.state = NodeFacts.State.LEADER;
+    Stream.of(0, 1, 2).forEach(this::addNode);
+  }
+
+  private void addNode(int number) {
+    String name = "c" + number;
+    nodes.put(name, new ServerRecord(name, Role.CATALOG, "h" + number, "h" + number + ":1", ""));
+  }
+
+  private Membership group() {
+    List<NodeList.Node> listed =
+        nodes.keySet().stream().map(name -> new NodeList.Node(name, false, name, "")).toList();
+    return new Membership(
+        List.copyOf(nodes.values()),
+        Optional.of(new NodeList("g", 1, NodeList.VOTERS, "c0", listed, List.of())),
+        Optional.empty());
+  }
+
+  private Map<String, NodeFacts> facts() {
+    Map<String, NodeFacts> facts = new TreeMap<>();
+    answers.forEach((name, answer) -> facts.put(name, answer.of(name)));
+    return facts;
+  }
+
+  private CatalogStatus status() {
+    return CatalogStatus.of(group(), facts());
+  }
+
+  private List<Problem> problems() {
+    StatusReport.State up = StatusReport.State.UP;
+    StatusReport report =
+        new StatusReport(
+            "g",
+            "/group",
+            NOW,
+            new StatusReport.Process(Optional.empty(), up),
+            List.of(),
+            new StatusReport.Temporal(
+                "h0:2", "", Optional.empty(), true, "g", up, Optional.empty(), Optional.empty()),
+            Optional.of(NOW),
+            Optional.of(status()),
+            List.of(),
+            List.of(),
+            1,
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            List.of());
+    return new NodeProblems(group(), status(), facts(), report).all();
+  }
+
+  private void assertOnlyProblem(Kind kind, String words) {
+    assertThat(problems()).extracting(Problem::kind).containsExactly(kind);
+    assertThat(problems().getFirst().line()).contains(words);
+  }
+
+  @Test
+  void threeNodesThatAgreeAreHealthy() {
+    assertThat(status().leader()).contains("c0");
+    assertThat(status().committed()).isEqualTo(COMMITTED);
+    assertThat(status().activeHost()).isEqualTo("h0");
+    assertThat(status().isHealthy()).isTrue();
+    assertThat(problems()).isEmpty();
+  }
+
+  @Test
+  void furtherNodesAreStandbysOrSpares() {
+    Stream.of(3, 4).forEach(this::addNode);
+    assertThat(status().nodes())
+        .extracting(Node::role)
+        .containsExactly(Part.LEADER, Part.FOLLOWER, Part.FOLLOWER, Part.STANDBY, Part.SPARE);
+  }
+
+  @Test
+  void ofTwoLeadersTheOneWithTheHigherTermCounts() {
+    c1.state = NodeFacts.State.LEADER;
+    c1.term++;
+    assertThat(status().leader()).contains("c1");
+    assertThat(status().term()).isEqualTo(c1.term);
+  }
+
+  @Test
+  void aSilentNodeIsDownSinceItLastAnsweredTheLeader() {
+    Instant last = NOW.minusSeconds(90);
+    answers.remove("c2");
+    c0.peers = List.of(new NodeFacts.Seen("c2", Optional.of(last), Optional.empty()));
+    assertThat(status().nodes())
+        .extracting(Node::name, Node::state, Node::since)
+        .contains(tuple("c2", State.DOWN, Optional.of(last)));
+    assertThat(status().isHealthy()).isFalse();
+  }
+
+  @Test
+  void aNodeWhoseNewIdTheLeaderDoesNotListIsEmpty() {
+    c2.idSuffix = "@2";
+    assertThat(status().nodes().getLast().state()).isEqualTo(State.EMPTY);
+  }
+
+  @Test
+  void aNodeThatIsBehindBecomesAProblemAfterAMinute() {
+    c2.index -= 7;
+    c0.peers = behindSince(NOW.minusSeconds(10));
+    assertThat(status().nodes().getLast().behind()).contains(7L);
+    assertThat(problems()).isEmpty();
+
+    c0.peers = behindSince(NOW.minusSeconds(61));
+    assertOnlyProblem(Kind.NODE_BEHIND, "c2 lacks committed changes");
+  }
+
+  private static List<NodeFacts.Seen> behindSince(Instant since) {
+    return List.of(new NodeFacts.Seen("c2", Optional.of(NOW), Optional.of(since)));
+  }
+
+  @Test
+  void withoutAMajorityTheSilentHostsAreNamed() {
+    answers.keySet().retainAll(List.of("c1"));
+    assertThat(status().nodes())
+        .extracting(Node::state)
+        .containsExactly(State.DOWN, State.ELECTING, State.DOWN);
+    assertOnlyProblem(Kind.CATALOG_AWAY, "those on h0, h2 are unavailable");
+  }
+
+  @Test
+  void differentStatesAtOneRevisionAreReported() {
+    c1.stateHash = "other";
+    assertOnlyProblem(Kind.NODES_DIFFER, "c1 and the leader c0");
+  }
+
+  @Test
+  void theClockThatDiffersFromTheMajorityIsWrong() {
+    c2.clock = NOW.plus(Duration.ofMinutes(6));
+    assertOnlyProblem(Kind.CLOCK_WRONG, "the clock of h2");
+  }
+
+  @Test
+  void twoVotersInOneRackAreReported() {
+    for (String name : List.of("c0", "c2"))
+      nodes.put(name, nodes.get(name).withLabels(Map.of("rack", "r1")));
+    assertOnlyProblem(Kind.VOTERS_TOGETHER, "2 of the catalog's voters are in rack r1");
+  }
+
+  @Test
+  void aHostThatCannotNotifyIsReported() {
+    c1.notifies = false;
+    assertOnlyProblem(Kind.NOTIFY_MISSING, "h1 has no recipient");
+  }
+
+  @Test
+  void aSingleOperatorKeyIsReported() {
+    answers.values().forEach(answer -> answer.operators = 1);
+    assertOnlyProblem(Kind.KEYS_TOGETHER, "only h0 has an operator's key");
+  }
+}

@@ -1,0 +1,79 @@
+package io.backstay.host.notify;
+
+import java.util.ArrayList;
+import io.backstay.wire.Cbor;
+import io.backstay.seam.Time;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.client.status.DoctorReport;
+import io.backstay.client.status.Finding;
+import io.backstay.host.group.Layout;
+import io.backstay.host.notify.Notifier.Scope;
+import io.backstay.twin.OtherTime;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A host that is not the active one only reports the end of what it has sent (rule C14). */
+class NotifierTest {
+  @TempDir private Path directory;
+
+  /** One round while these servers are away. Returns the text of each notification. */
+  private List<String> round(Scope scope, String... away) throws Exception {
+    Layout layout = new Layout(directory);
+    Files.createDirectories(layout.told().getParent());
+    Path sent = Files.writeString(directory.resolve("sent"), "");
+    var settings =
+        new NotifySettings(Optional.of("(cat; echo) >> '%s'".formatted(sent)), Optional.empty());
+    List<Finding> findings = Stream.of(away).map(NotifierTest::away).toList();
+    Time withoutDelay =
+        new OtherTime(Time.system()) {
+          @Override
+          public void sleep(Duration duration) {}
+        };
+    Notifier.Look look = () -> new DoctorReport(Instant.EPOCH, findings, List.of());
+    new Notifier(layout, "g", settings, withoutDelay, look).run(scope);
+    List<String> texts = new ArrayList<>();
+    for (String line : Files.readAllLines(sent))
+      texts.add(Cbor.json().readTree(line).path("text").asText());
+    return texts;
+  }
+
+  private static Finding away(String server) {
+    return new Finding(
+        "away/" + server,
+        "away",
+        Optional.empty(),
+        Optional.of(server),
+        Optional.empty(),
+        List.of("no answer"),
+        "by-hand",
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        List.of(),
+        List.of());
+  }
+
+  @Test
+  void aNewFindingIsSentOnlyOnceTheHostIsActive() throws Exception {
+    assertThat(round(Scope.ONLY_TOLD, "a0")).isEmpty();
+    assertThat(round(Scope.ALL, "a0")).singleElement().asString().contains("a0 away: no answer");
+  }
+
+  @Test
+  void aFormerlyActiveHostReportsOnlyTheEndOfItsOwnFindings() throws Exception {
+    assertThat(round(Scope.ALL, "a0")).hasSize(1);
+
+    assertThat(round(Scope.ONLY_TOLD, "a0", "a1")).isEmpty();
+    assertThat(round(Scope.ONLY_TOLD, "a1")).containsExactly("Backstay a0 away: resolved");
+    assertThat(round(Scope.ONLY_TOLD)).isEmpty();
+  }
+}

@@ -1,0 +1,273 @@
+package io.backstay.catalog;
+
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import io.backstay.model.Bytes;
+import io.backstay.model.CatalogMark;
+import io.backstay.wire.Cbor;
+import java.util.Comparator;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import io.backstay.seam.Directory;
+import java.time.Duration;
+import io.backstay.device.FileDirectory;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import io.backstay.wire.MalformedFrameException;
+import java.util.Map;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeFacts;
+import io.backstay.model.NodeList;
+import java.util.Optional;
+import io.backstay.seam.OtherTime;
+import java.nio.file.Path;
+import io.backstay.wire.Peer;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.Reply;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import java.util.Set;
+import io.backstay.model.Signed;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.util.stream.Stream;
+import io.backstay.seam.Time;
+import io.backstay.wire.UnreachableException;
+import static org.assertj.core.api.Assertions.assertThat;
+import io.backstay.wire.Command;
+
+/** Catalog nodes with real Ratis and real files. Their calls are method calls, which a test can cut. */
+final class Nodes implements AutoCloseable {
+
+  private static final Duration AWAIT_MAX = Duration.ofSeconds(90);
+  private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
+
+  private static final RecordSigner SIGNER =
+      new RecordSigner() {
+        @Override
+        public Signed sign(byte[] content) {
+          return Catalogs.UNSIGNED.sign(content);
+        }
+
+        @Override
+        public NodeList verifyNodes(Signed signed) {
+          try {
+            return Cbor.nodes(signed);
+          } catch (MalformedFrameException e) {
+            throw new AssertionError(e);
+          }
+        }
+      };
+
+  private final Path root;
+  private final Time time = Time.system();
+  private final Map<String, CatalogNode> running = new ConcurrentSkipListMap<>();
+  private final Map<String, Duration> clocks = new ConcurrentHashMap<>();
+
+  /** Pairs of caller and receiver. */
+  private final Set<List<String>> cuts = ConcurrentHashMap.newKeySet();
+
+  /** Stands in for each node's copy of the catalog. */
+  private volatile Membership copy = Membership.UNKNOWN;
+
+  /** Starts the single node c0. */
+  Nodes(Path root) throws Exception {
+    this.root = root;
+    start("c0");
+    done(new Command.WriteServer(record("c0"), 0));
+  }
+
+  /** Starts c0, c1 and c2, and waits until they all vote. */
+  static Nodes three(Path root) throws Exception {
+    Nodes nodes = new Nodes(root);
+    nodes.list(3, "c0", "c1", "c2");
+    return nodes;
+  }
+
+  private static ServerRecord record(String name) {
+    return new ServerRecord(name, Role.CATALOG, "h" + name, name + ":1", "");
+  }
+
+  Path directory(String name) {
+    return root.resolve(name);
+  }
+
+  void start(String name) throws IOException {
+    Directory directory = FileDirectory.at(Files.createDirectories(directory(name)));
+    Time own = new OtherTime(time) {
+      @Override
+      public Instant now() {
+        return time.now().plus(clocks.getOrDefault(name, Duration.ZERO));
+      }
+    };
+    CatalogService service = new CatalogService("g", directory, SIGNER, own, new SimpleMeterRegistry());
+    CatalogNode node = new CatalogNode(name, service, directory, SIGNER, new Site(name), own);
+    node.start();
+    running.put(name, node);
+  }
+
+  void stop(String name) {
+    running.remove(name).stop();
+  }
+
+  /** Starts a node with an empty directory, as its supervisor does. */
+  void startEmpty(String name) throws IOException {
+    FileDirectory.at(root).delete(name);
+    RaftFiles.createEmpty(FileDirectory.at(Files.createDirectories(directory(name))));
+    start(name);
+  }
+
+  /** Makes these the nodes, starts the new ones, and waits until Raft has exactly these members. */
+  void list(int voters, String... names) throws Exception {
+    Membership before = records().membership();
+    for (String name : names)
+      if (before.server(name).isEmpty()) {
+        done(new Command.WriteServer(record(name), 0));
+        startEmpty(name);
+      }
+    NodeList present = before.list().orElseGet(() -> NodeList.of("g", node("c0")));
+    NodeList next = present.next(voters, "c0", Stream.of(names).map(Nodes::node).toList());
+    copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
+    done(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
+    await("the members " + List.of(names), () -> leading().filter(leader ->
+        voters == 1 ? leader.id().isEmpty()
+            : leader.voters().size() == voters
+                && Stream.concat(leader.voters().stream(), leader.standbys().stream()).map(NodeFacts::nameOf).sorted().toList().equals(List.of(names))).isPresent());
+    awaitSameState(names);
+  }
+
+  private static NodeList.Node node(String name) {
+    return new NodeList.Node(name, false, "key of " + name, "");
+  }
+
+  void setClock(String name, Duration ahead) {
+    clocks.put(name, ahead);
+  }
+
+  /** Drops the calls of one node to another, but not those in the other direction. */
+  void cut(String from, String to) {
+    cuts.add(List.of(from, to));
+  }
+
+  void isolate(String name) {
+    for (ServerRecord other : copy.servers()) {
+      cut(name, other.name());
+      cut(other.name(), name);
+    }
+  }
+
+  void reconnect() {
+    cuts.clear();
+  }
+
+  Reply askAt(String name, Command command) {
+    CatalogNode node = running.get(name);
+    try {
+      return node == null ? new Reply.NotLeader(Optional.empty(), List.of(), false) : node.answer(OPERATOR, command);
+    } catch (RefusedException e) {
+      return new Reply.Refused(e.refusal());
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Asks each node in turn until one answers as the leader. */
+  Reply ask(Command command) throws InterruptedException {
+    AtomicReference<Reply> answer = new AtomicReference<>();
+    await("a leader", () -> running.keySet().stream().anyMatch(name -> {
+      answer.set(askAt(name, command));
+      return !(answer.get() instanceof Reply.NotLeader);
+    }));
+    return answer.get();
+  }
+
+  void done(Command command) throws InterruptedException {
+    assertThat(ask(command)).isNotInstanceOf(Reply.Refused.class);
+  }
+
+  Reply.CatalogRecords records() throws InterruptedException {
+    return (Reply.CatalogRecords) ask(new Command.ReadCatalog());
+  }
+
+  NodeFacts facts(String name) {
+    return (NodeFacts) askAt(name, new Command.DescribeNode(true));
+  }
+
+  private Optional<NodeFacts> leading() {
+    return running.keySet().stream().map(this::facts).filter(facts -> facts.state() == NodeFacts.State.LEADER).max(Comparator.comparingLong(NodeFacts::term));
+  }
+
+  String leader() throws InterruptedException {
+    AtomicReference<String> name = new AtomicReference<>();
+    await("a leader", () -> {
+      leading().ifPresent(facts -> name.set(facts.name()));
+      return name.get() != null;
+    });
+    return name.get();
+  }
+
+  /** The running nodes other than this one. */
+  List<String> besides(String name) {
+    return running.keySet().stream().filter(other -> !other.equals(name)).toList();
+  }
+
+  /** Waits until these nodes have applied the leader's state, and have the same hash for it. */
+  void awaitSameState(String... names) throws InterruptedException {
+    CatalogMark mark = records().mark();
+    await("revision " + mark.revision(), () -> Stream.of(names).allMatch(name -> facts(name).details().orElseThrow().mark().equals(Optional.of(mark))));
+    assertThat(Stream.of(names).map(name -> facts(name).details().orElseThrow().stateHash()).distinct()).hasSize(1);
+  }
+
+  void await(String what, BooleanSupplier condition) throws InterruptedException {
+    long deadline = time.nanos() + AWAIT_MAX.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (time.nanos() - deadline > 0) throw new AssertionError("no sign of %s: %s".formatted(what, running.keySet().stream().map(this::facts).toList()));
+      time.sleep(Duration.ofMillis(20));
+    }
+  }
+
+  @Override
+  public void close() {
+    List.copyOf(running.keySet()).forEach(this::stop);
+  }
+
+  private final class Site implements NodeSite {
+    private final String name;
+
+    Site(String name) {
+      this.name = name;
+    }
+
+    @Override
+    public Membership membership() {
+      return copy;
+    }
+
+    @Override
+    public Reply ask(ServerRecord server, Command command, Duration limit) throws RefusedException, UnreachableException, InterruptedException {
+      CatalogNode node = running.get(server.name());
+      if (node == null || cuts.contains(List.of(name, server.name()))) throw new UnreachableException(server.name() + " is cut off", null);
+      try {
+        return node.answer(new Peer("g", name, Role.CATALOG), command);
+      } catch (IOException e) {
+        throw new UnreachableException(e.getMessage(), e);
+      }
+    }
+
+    @Override
+    public boolean notifies() {
+      return true;
+    }
+
+    @Override
+    public int operators() {
+      return 1;
+    }
+
+    @Override
+    public Optional<Bytes> temporalCertificate() {
+      return Optional.empty();
+    }
+  }
+}

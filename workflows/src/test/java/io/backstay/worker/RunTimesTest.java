@@ -1,0 +1,73 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.DailyWindow;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.ScheduleRecord.When;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalTime;
+import java.time.ZoneOffset;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** The period in which an empty Temporal server makes up a round (rule C2). */
+class RunTimesTest {
+  private static final ScheduleRecord HOURLY =
+      schedule(new When.Every(Duration.ofHours(1)), Instant.EPOCH);
+
+  private static ScheduleRecord schedule(When when, Instant since) {
+    return new ScheduleRecord("s", 1, "*", "FullBackup", Map.of(), when, false, since);
+  }
+
+  private static Instant at(String time) {
+    return Instant.parse("2026-12-22T" + time + "Z");
+  }
+
+  @Test
+  void thePeriodBeginsAfterTheSpreadOfTheLastRound() {
+    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:40:00")))
+        .contains(at("12:00:35"));
+  }
+
+  @Test
+  void aRoundThatHasJustStartedIsNotMadeUp() {
+    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:00:20"))).isEmpty();
+  }
+
+  @Test
+  void thePeriodIsNeverLongerThanOneInterval() {
+    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("03:00:05")), at("12:40:00")))
+        .contains(at("11:40:00"));
+    assertThat(RunTimes.missedFrom(HOURLY, Optional.empty(), at("12:40:00")))
+        .contains(at("11:40:00"));
+  }
+
+  @Test
+  void aPausedScheduleMissesNothing() {
+    ScheduleRecord paused = HOURLY.paused(true, at("10:00:00"));
+    assertThat(RunTimes.missedFrom(paused, Optional.empty(), at("12:40:00"))).isEmpty();
+  }
+
+  @Test
+  void roundsBeforeAScheduleWasAddedOrResumedAreNotMissed() {
+    ScheduleRecord resumed = HOURLY.paused(false, at("12:10:00"));
+    Optional<Instant> began = Optional.of(at("03:00:05"));
+    assertThat(RunTimes.missedFrom(resumed, began, at("12:10:01"))).isEmpty();
+    assertThat(RunTimes.missedFrom(resumed, began, at("12:40:00"))).contains(at("12:10:30"));
+  }
+
+  @Test
+  void aRoundIsMadeUpOnlyWithinItsWindow() {
+    var window = new DailyWindow(LocalTime.of(1, 0), LocalTime.of(6, 0), ZoneOffset.UTC);
+    ScheduleRecord nightly =
+        schedule(
+            new When.Daily(LocalTime.of(2, 0), ZoneOffset.UTC, Optional.of(window)), Instant.EPOCH);
+    assertThat(RunTimes.missedFrom(nightly, Optional.empty(), at("05:59:00")).orElseThrow())
+        .isBefore(at("02:00:00"));
+    assertThat(RunTimes.missedFrom(nightly, Optional.empty(), at("06:01:00")).orElseThrow())
+        .isAfter(at("02:00:30"));
+  }
+}
