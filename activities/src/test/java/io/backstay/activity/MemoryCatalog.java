@@ -1,12 +1,10 @@
 package io.backstay.activity;
 
-import java.util.function.BinaryOperator;
-import java.util.LinkedHashMap;
-import io.backstay.model.OpenRun;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Exclusion;
 import io.backstay.model.History;
+import io.backstay.model.OpenRun;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -25,12 +23,14 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BinaryOperator;
 
 /**
  * The catalog of {@link MemoryServers}, with reservations and records according to rules K1 and K2.

@@ -78,8 +78,8 @@ final class MemoryServer {
           new Reply.Operations(
               ledger.values().stream()
                   .filter(one -> list.volume().map(one.start.volume()::equals).orElse(true))
-                  .filter(one ->
-                      list.which() != Command.ListOperations.Which.RUNNING || one.isOpen())
+                  .filter(
+                      one -> list.which() != Command.ListOperations.Which.RUNNING || one.isOpen())
                   .map(one -> one.report(record.name(), total(one.start)))
                   .toList());
       case Command.ExamineDevice examine ->

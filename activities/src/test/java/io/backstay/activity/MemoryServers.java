@@ -1,7 +1,7 @@
 package io.backstay.activity;
 
-import io.backstay.model.OpenRun;
 import io.backstay.model.*;
+import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport.State;
 import io.backstay.seam.Time;
 import io.backstay.wire.*;

@@ -54,9 +54,9 @@ final class CatalogLeader {
   private volatile String current;
 
   /** The name of the single node that last answered. */
- private volatile Optional<String> name = Optional.empty();
+  private volatile Optional<String> name = Optional.empty();
 
-/** The host from which a catalog node last connected. */
+  /** The host from which a catalog node last connected. */
   private volatile Optional<String> caller = Optional.empty();
 
   CatalogLeader(
@@ -78,10 +78,10 @@ final class CatalogLeader {
   }
 
   Optional<String> name() {
- return name;
- }
+    return name;
+  }
 
-void calledFrom(String host) {
+  void calledFrom(String host) {
     caller = Optional.of(host);
   }
 
@@ -94,7 +94,8 @@ void calledFrom(String host) {
     Membership known = group.get();
     List<String> nodes = known.nodes().stream().map(ServerRecord::address).toList();
     if (known.isReplicated()) return new Search(command, limit, nodes).run();
-    Reply reply = lines.ask("the catalog at " + current, () -> named(openAny(known)), command, limit);
+    Reply reply =
+        lines.ask("the catalog at " + current, () -> named(openAny(known)), command, limit);
     // The copy may predate the other nodes.
     return reply instanceof Reply.NotLeader hint
         ? new Search(command, limit, hint.nodes()).run()
@@ -102,11 +103,11 @@ void calledFrom(String host) {
   }
 
   private Channel named(Channel channel) {
- name = Optional.of(channel.peer().name());
- return channel;
- }
+    name = Optional.of(channel.peer().name());
+    return channel;
+  }
 
-private Channel openAny(Membership known)
+  private Channel openAny(Membership known)
       throws RefusedException, UnreachableException, InterruptedException {
     try {
       return dialer.openCatalog(current);

@@ -110,11 +110,11 @@ final class KnownCatalog {
   }
 
   /** Name of a single node. Empty until the first successful contact. */
- Optional<String> name() {
- return leader.name();
- }
+  Optional<String> name() {
+    return leader.name();
+  }
 
-Membership membership() {
+  Membership membership() {
     return newest.map(CatalogView::membership).orElse(Membership.UNKNOWN);
   }
 

@@ -189,8 +189,13 @@ public final class RemoteServers implements Servers, AutoCloseable {
     // A single node is where it last answered, even if it has another address in its record, or no
     // record yet.
     List<String> nodes = view.membership().nodes().stream().map(ServerRecord::name).toList();
-    boolean isOnlyNode = nodes.isEmpty() ? catalog.name().equals(Optional.of(server)) : nodes.equals(List.of(server));
-    return isOnlyNode ? Optional.of(catalog.address()) : view.server(server).map(ServerRecord::address);
+    boolean isOnlyNode =
+        nodes.isEmpty()
+            ? catalog.name().equals(Optional.of(server))
+            : nodes.equals(List.of(server));
+    return isOnlyNode
+        ? Optional.of(catalog.address())
+        : view.server(server).map(ServerRecord::address);
   }
 
   private Optional<String> newAddressOf(String server, String address) throws InterruptedException {

@@ -1,36 +1,37 @@
 package io.backstay.catalog;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicBoolean;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.device.FileDirectory;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
-import java.util.stream.Collectors;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.time.Duration;
-import io.backstay.twin.Extra;
-import io.backstay.device.FileDirectory;
-import java.nio.file.Files;
-import java.util.concurrent.FutureTask;
-import java.io.IOException;
-import java.util.List;
-import java.util.stream.LongStream;
-import io.backstay.wire.NodeFacts;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
-import java.util.Optional;
-import java.nio.file.Path;
-import java.util.Queue;
-import java.util.Random;
-import io.backstay.wire.Reply;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
-import io.backstay.twin.Slow;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
 import io.backstay.seam.Time;
-import static org.assertj.core.api.Assertions.assertThat;
+import io.backstay.twin.Extra;
+import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
+import io.backstay.wire.NodeFacts;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A catalog with several nodes (rules C5, C6, C7, C11 and C13). */
 @Slow
@@ -74,14 +75,18 @@ class CatalogNodeTest {
       nodes.records();
       nodes.isolate(leader);
 
-      Command mayDestroy = new Command.MayDestroy("vol0", OperationKind.DELETE_POINT, "run", 0, null);
+      Command mayDestroy =
+          new Command.MayDestroy("vol0", OperationKind.DELETE_POINT, "run", 0, null);
       for (Command command : List.of(mayDestroy, new Command.ReadCatalog(), write(1)))
         assertThat(nodes.askAt(leader, command)).isInstanceOf(Reply.NotLeader.class);
 
       nodes.done(write(2));
       nodes.reconnect();
       nodes.awaitSameState(THREE);
-      assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a2").doesNotContain("a1");
+      assertThat(nodes.records().servers())
+          .map(ServerRecord::name)
+          .contains("a2")
+          .doesNotContain("a1");
     }
   }
 
@@ -113,7 +118,10 @@ class CatalogNodeTest {
 
     private static Path find(Path directory, String name) throws IOException {
       try (Stream<Path> files = Files.walk(directory.resolve("raft"))) {
-        return files.filter(file -> file.getFileName().toString().matches(name)).findFirst().orElseThrow();
+        return files
+            .filter(file -> file.getFileName().toString().matches(name))
+            .findFirst()
+            .orElseThrow();
       }
     }
 
@@ -135,11 +143,17 @@ class CatalogNodeTest {
         nodes.stop(victim);
         harm.inflict(nodes.directory(victim));
         RaftFiles.Inspection seen = RaftFiles.inspect(FileDirectory.at(nodes.directory(victim)));
-        assertThat(seen.damage().isPresent()).as("%s: %s", harm, seen).isEqualTo(harm != Harm.ALL_FILES_LOST);
+        assertThat(seen.damage().isPresent())
+            .as("%s: %s", harm, seen)
+            .isEqualTo(harm != Harm.ALL_FILES_LOST);
 
         nodes.start(victim);
         assertThat(nodes.facts(victim).id()).as("%s", harm).isNotEqualTo(Optional.of(former));
-        nodes.await("a new id", () -> nodes.facts(victim).id().filter(nodes.facts(victim).voters()::contains).isPresent() && !nodes.facts(victim).voters().contains(former));
+        nodes.await(
+            "a new id",
+            () ->
+                nodes.facts(victim).id().filter(nodes.facts(victim).voters()::contains).isPresent()
+                    && !nodes.facts(victim).voters().contains(former));
         nodes.awaitSameState(THREE);
       }
     }
@@ -173,9 +187,15 @@ class CatalogNodeTest {
       Path saved = root.resolve("saved");
       for (int changes : new int[] {5, 3000}) {
         nodes.stop(victim);
-        assertThat(new ProcessBuilder("cp", "-a", nodes.directory(victim).toString(), saved.toString()).start().waitFor()).isZero();
+        assertThat(
+                new ProcessBuilder("cp", "-a", nodes.directory(victim).toString(), saved.toString())
+                    .start()
+                    .waitFor())
+            .isZero();
         nodes.start(victim);
-        for (int i = 0; i < changes; i++) nodes.done(i % 2 == 0 ? new Command.RecordRun(run(i)) : new Command.ForgetRun("run" + (i - 1)));
+        for (int i = 0; i < changes; i++)
+          nodes.done(
+              i % 2 == 0 ? new Command.RecordRun(run(i)) : new Command.ForgetRun("run" + (i - 1)));
         nodes.awaitSameState(THREE);
 
         nodes.stop(victim);
@@ -192,7 +212,15 @@ class CatalogNodeTest {
   }
 
   private static OpenRun run(int number) {
-    return new OpenRun("id" + number, "run" + number, "Restore", Bytes.of(new byte[8192]), Catalogs.NOON, Optional.empty(), Optional.empty(), false);
+    return new OpenRun(
+        "id" + number,
+        "run" + number,
+        "Restore",
+        Bytes.of(new byte[8192]),
+        Catalogs.NOON,
+        Optional.empty(),
+        Optional.empty(),
+        false);
   }
 
   @Test
@@ -200,7 +228,9 @@ class CatalogNodeTest {
   void aStandbyThatWasPromotedCanBeElected() throws Exception {
     try (Nodes nodes = Nodes.three(root)) {
       nodes.list(3, "c0", "c1", "c2", "c3");
-      assertThat(nodes.facts(nodes.leader()).standbys()).map(NodeFacts::nameOf).containsExactly("c3");
+      assertThat(nodes.facts(nodes.leader()).standbys())
+          .map(NodeFacts::nameOf)
+          .containsExactly("c3");
       nodes.stop("c2");
       nodes.list(3, "c0", "c1", "c3");
 
@@ -220,7 +250,11 @@ class CatalogNodeTest {
       String leader = nodes.leader();
       nodes.setClock(leader, Duration.ofMinutes(6));
 
-      nodes.await("another leader", () -> nodes.besides(leader).stream().anyMatch(other -> nodes.askAt(other, write(1)) instanceof Reply.Written));
+      nodes.await(
+          "another leader",
+          () ->
+              nodes.besides(leader).stream()
+                  .anyMatch(other -> nodes.askAt(other, write(1)) instanceof Reply.Written));
       nodes.awaitSameState(THREE);
     }
   }
@@ -235,14 +269,18 @@ class CatalogNodeTest {
       AtomicBoolean isOver = new AtomicBoolean();
       List<FutureTask<Void>> clients = new ArrayList<>();
       for (String volume : List.of("vol0", "vol1", "vol2")) {
-        clients.add(new FutureTask<>(() -> {
-          for (int i = 0; !isOver.get(); i++) {
-            Reservation held = Catalogs.reserved(nodes.ask(Catalogs.reserve(volume, OperationKind.ADD_VOLUME, volume + "-" + i)));
-            given.add(held);
-            nodes.done(new Command.Release(volume, held.epoch()));
-          }
-          return null;
-        }));
+        clients.add(
+            new FutureTask<>(() -> {
+              for (int i = 0; !isOver.get(); i++) {
+                Reservation held =
+                    Catalogs.reserved(
+                        nodes.ask(
+                            Catalogs.reserve(volume, OperationKind.ADD_VOLUME, volume + "-" + i)));
+                given.add(held);
+                nodes.done(new Command.Release(volume, held.epoch()));
+              }
+              return null;
+            }));
         Time.system().fork("client", clients.getLast());
       }
       for (int fault = 0; fault < 20; fault++) {
@@ -261,8 +299,13 @@ class CatalogNodeTest {
 
       nodes.awaitSameState(THREE);
       // A lost change would repeat an epoch, and a change applied twice would skip one.
-      given.stream().collect(Collectors.groupingBy(Reservation::volume)).forEach((volume, all) ->
-          assertThat(all).as("seed %d", seed).map(Reservation::epoch).isEqualTo(LongStream.rangeClosed(1, all.size()).boxed().toList()));
+      given.stream()
+          .collect(Collectors.groupingBy(Reservation::volume))
+          .forEach((volume, all) ->
+              assertThat(all)
+                  .as("seed %d", seed)
+                  .map(Reservation::epoch)
+                  .isEqualTo(LongStream.rangeClosed(1, all.size()).boxed().toList()));
     }
   }
 }

@@ -452,7 +452,10 @@ class CatalogRulesTest {
             null,
             Optional.empty(),
             null,
-            Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
     CatalogState state =
         after(
             CatalogState.of(snapshot, 1),

@@ -205,7 +205,9 @@ class CatalogServiceTest {
     return catalog.answer(OPERATOR, command);
   }
 
-  private boolean isAllowed(Role role, Command command) throws IOException, InterruptedException { try { catalog.answer(new Peer("g", "somebody", role), command);
+  private boolean isAllowed(Role role, Command command) throws IOException, InterruptedException {
+    try {
+      catalog.answer(new Peer("g", "somebody", role), command);
       return true;
     } catch (RefusedException e) {
       assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_AUTHORISED);

@@ -216,7 +216,10 @@ class EndedRunsTest {
               it.grants(),
               loss,
               it.schedules(),
-              Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty()),
+              Optional.empty(),
+              Optional.empty(),
+              Optional.empty(),
+              Optional.empty()),
           state.revision());
     } catch (MalformedFrameException e) {
       throw new AssertionError(e);

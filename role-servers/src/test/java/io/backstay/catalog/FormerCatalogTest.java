@@ -1,10 +1,5 @@
 package io.backstay.catalog;
 
-import io.backstay.wire.CatalogProof;
-import io.backstay.wire.Cbor;
-import java.util.List;
-import io.backstay.wire.Reply;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static io.backstay.catalog.Catalogs.NOON;
 import static io.backstay.catalog.Catalogs.UNSIGNED;
 import static io.backstay.catalog.Catalogs.after;
@@ -14,6 +9,7 @@ import static io.backstay.catalog.Catalogs.schedule;
 import static io.backstay.catalog.Catalogs.server;
 import static io.backstay.catalog.Catalogs.withVolume;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
@@ -21,7 +17,11 @@ import io.backstay.seam.Directory;
 import io.backstay.server.CatalogCopy;
 import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A catalog that has lost its files resumes from another server's copy (rule P9). */
@@ -90,7 +90,8 @@ class FormerCatalogTest {
   @Test
   void aCopyWhoseRecordsWereAlteredStartsNoCatalog() throws Exception {
     Reply.CatalogRecords honest = copyOf(withVolume("vol0")).records();
-    Reply.CatalogRecords forged = honest.withVolumes(withVolume("vol1").records().protections(), List.of());
+    Reply.CatalogRecords forged =
+        honest.withVolumes(withVolume("vol1").records().protections(), List.of());
     new CatalogCopy(NOON, forged).store(directory);
 
     assertThatThrownBy(this::begun).hasMessageContaining("does not match its signature");
@@ -98,6 +99,7 @@ class FormerCatalogTest {
 
   private static CatalogCopy copyOf(CatalogState state) {
     Reply.CatalogRecords records = state.records();
-    return new CatalogCopy(NOON, records.provenBy(UNSIGNED.sign(Cbor.write(CatalogProof.of(records)))));
+    return new CatalogCopy(
+        NOON, records.provenBy(UNSIGNED.sign(Cbor.write(CatalogProof.of(records)))));
   }
 }

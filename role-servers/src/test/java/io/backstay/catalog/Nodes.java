@@ -1,43 +1,46 @@
 package io.backstay.catalog;
 
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.device.FileDirectory;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
-import io.backstay.wire.Cbor;
-import java.util.Comparator;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentSkipListMap;
-import io.backstay.seam.Directory;
-import java.time.Duration;
-import io.backstay.device.FileDirectory;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import io.backstay.wire.MalformedFrameException;
-import java.util.Map;
-import io.backstay.wire.Membership;
-import io.backstay.wire.NodeFacts;
 import io.backstay.model.NodeList;
-import java.util.Optional;
-import io.backstay.seam.OtherTime;
-import java.nio.file.Path;
-import io.backstay.wire.Peer;
 import io.backstay.model.RefusedException;
-import io.backstay.wire.Reply;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import java.util.Set;
 import io.backstay.model.Signed;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import java.util.stream.Stream;
+import io.backstay.seam.Directory;
+import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
-import io.backstay.wire.UnreachableException;
-import static org.assertj.core.api.Assertions.assertThat;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeFacts;
+import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
+import io.backstay.wire.UnreachableException;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
-/** Catalog nodes with real Ratis and real files. Their calls are method calls, which a test can cut. */
+/**
+ * Catalog nodes with real Ratis and real files. Their calls are method calls, which a test can cut.
+ */
 final class Nodes implements AutoCloseable {
 
   private static final Duration AWAIT_MAX = Duration.ofSeconds(90);
@@ -95,13 +98,15 @@ final class Nodes implements AutoCloseable {
 
   void start(String name) throws IOException {
     Directory directory = FileDirectory.at(Files.createDirectories(directory(name)));
-    Time own = new OtherTime(time) {
-      @Override
-      public Instant now() {
-        return time.now().plus(clocks.getOrDefault(name, Duration.ZERO));
-      }
-    };
-    CatalogService service = new CatalogService("g", directory, SIGNER, own, new SimpleMeterRegistry());
+    Time own =
+        new OtherTime(time) {
+          @Override
+          public Instant now() {
+            return time.now().plus(clocks.getOrDefault(name, Duration.ZERO));
+          }
+        };
+    CatalogService service =
+        new CatalogService("g", directory, SIGNER, own, new SimpleMeterRegistry());
     CatalogNode node = new CatalogNode(name, service, directory, SIGNER, new Site(name), own);
     node.start();
     running.put(name, node);
@@ -130,10 +135,20 @@ final class Nodes implements AutoCloseable {
     NodeList next = present.next(voters, "c0", Stream.of(names).map(Nodes::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
     done(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
-    await("the members " + List.of(names), () -> leading().filter(leader ->
-        voters == 1 ? leader.id().isEmpty()
-            : leader.voters().size() == voters
-                && Stream.concat(leader.voters().stream(), leader.standbys().stream()).map(NodeFacts::nameOf).sorted().toList().equals(List.of(names))).isPresent());
+    await(
+        "the members " + List.of(names),
+        () ->
+            leading()
+                .filter(leader ->
+                    voters == 1
+                        ? leader.id().isEmpty()
+                        : leader.voters().size() == voters
+                            && Stream.concat(leader.voters().stream(), leader.standbys().stream())
+                                .map(NodeFacts::nameOf)
+                                .sorted()
+                                .toList()
+                                .equals(List.of(names)))
+                .isPresent());
     awaitSameState(names);
   }
 
@@ -164,7 +179,9 @@ final class Nodes implements AutoCloseable {
   Reply askAt(String name, Command command) {
     CatalogNode node = running.get(name);
     try {
-      return node == null ? new Reply.NotLeader(Optional.empty(), List.of(), false) : node.answer(OPERATOR, command);
+      return node == null
+          ? new Reply.NotLeader(Optional.empty(), List.of(), false)
+          : node.answer(OPERATOR, command);
     } catch (RefusedException e) {
       return new Reply.Refused(e.refusal());
     } catch (IOException | InterruptedException e) {
@@ -175,10 +192,14 @@ final class Nodes implements AutoCloseable {
   /** Asks each node in turn until one answers as the leader. */
   Reply ask(Command command) throws InterruptedException {
     AtomicReference<Reply> answer = new AtomicReference<>();
-    await("a leader", () -> running.keySet().stream().anyMatch(name -> {
-      answer.set(askAt(name, command));
-      return !(answer.get() instanceof Reply.NotLeader);
-    }));
+    await(
+        "a leader",
+        () ->
+            running.keySet().stream()
+                .anyMatch(name -> {
+                  answer.set(askAt(name, command));
+                  return !(answer.get() instanceof Reply.NotLeader);
+                }));
     return answer.get();
   }
 
@@ -195,15 +216,20 @@ final class Nodes implements AutoCloseable {
   }
 
   private Optional<NodeFacts> leading() {
-    return running.keySet().stream().map(this::facts).filter(facts -> facts.state() == NodeFacts.State.LEADER).max(Comparator.comparingLong(NodeFacts::term));
+    return running.keySet().stream()
+        .map(this::facts)
+        .filter(facts -> facts.state() == NodeFacts.State.LEADER)
+        .max(Comparator.comparingLong(NodeFacts::term));
   }
 
   String leader() throws InterruptedException {
     AtomicReference<String> name = new AtomicReference<>();
-    await("a leader", () -> {
-      leading().ifPresent(facts -> name.set(facts.name()));
-      return name.get() != null;
-    });
+    await(
+        "a leader",
+        () -> {
+          leading().ifPresent(facts -> name.set(facts.name()));
+          return name.get() != null;
+        });
     return name.get();
   }
 
@@ -215,14 +241,26 @@ final class Nodes implements AutoCloseable {
   /** Waits until these nodes have applied the leader's state, and have the same hash for it. */
   void awaitSameState(String... names) throws InterruptedException {
     CatalogMark mark = records().mark();
-    await("revision " + mark.revision(), () -> Stream.of(names).allMatch(name -> facts(name).details().orElseThrow().mark().equals(Optional.of(mark))));
-    assertThat(Stream.of(names).map(name -> facts(name).details().orElseThrow().stateHash()).distinct()).hasSize(1);
+    await(
+        "revision " + mark.revision(),
+        () ->
+            Stream.of(names)
+                .allMatch(
+                    name -> facts(name).details().orElseThrow().mark().equals(Optional.of(mark))));
+    assertThat(
+            Stream.of(names)
+                .map(name -> facts(name).details().orElseThrow().stateHash())
+                .distinct())
+        .hasSize(1);
   }
 
   void await(String what, BooleanSupplier condition) throws InterruptedException {
     long deadline = time.nanos() + AWAIT_MAX.toNanos();
     while (!condition.getAsBoolean()) {
-      if (time.nanos() - deadline > 0) throw new AssertionError("no sign of %s: %s".formatted(what, running.keySet().stream().map(this::facts).toList()));
+      if (time.nanos() - deadline > 0)
+        throw new AssertionError(
+            "no sign of %s: %s"
+                .formatted(what, running.keySet().stream().map(this::facts).toList()));
       time.sleep(Duration.ofMillis(20));
     }
   }
@@ -245,9 +283,11 @@ final class Nodes implements AutoCloseable {
     }
 
     @Override
-    public Reply ask(ServerRecord server, Command command, Duration limit) throws RefusedException, UnreachableException, InterruptedException {
+    public Reply ask(ServerRecord server, Command command, Duration limit)
+        throws RefusedException, UnreachableException, InterruptedException {
       CatalogNode node = running.get(server.name());
-      if (node == null || cuts.contains(List.of(name, server.name()))) throw new UnreachableException(server.name() + " is cut off", null);
+      if (node == null || cuts.contains(List.of(name, server.name())))
+        throw new UnreachableException(server.name() + " is cut off", null);
       try {
         return node.answer(new Peer("g", name, Role.CATALOG), command);
       } catch (IOException e) {

@@ -59,7 +59,10 @@ class OldCatalogTest {
             null,
             Optional.empty(),
             null,
-            Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
     CatalogState full = CatalogState.of(snapshot, 1);
     assertThat(
             Catalogs.decide(full, Catalogs.reserve("new", OperationKind.ADD_VOLUME, "r")).reply())

@@ -1,23 +1,26 @@
 package io.backstay.catalog;
 
-import java.util.stream.Collectors;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.NodeList;
+import io.backstay.wire.NodeFacts;
 import java.time.Duration;
-import java.util.function.Function;
 import java.util.List;
 import java.util.Map;
-import io.backstay.wire.NodeFacts;
-import io.backstay.model.NodeList;
 import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import java.util.TreeSet;
-import static org.assertj.core.api.Assertions.assertThat;
+
 /** Rule C7. */
 class RaftMembersTest {
 
   private static final RaftMembers THREE = members("c0@1 c1@1 c2@1", "");
   private static final Function<String, Duration> NOBODY_GONE = _ -> Duration.ofMinutes(9);
-  private static final Function<String, Duration> C2_GONE = node -> node.equals("c2") ? RaftMembers.REPLACED_AFTER : Duration.ZERO;
+  private static final Function<String, Duration> C2_GONE =
+      node -> node.equals("c2") ? RaftMembers.REPLACED_AFTER : Duration.ZERO;
 
   private static SortedSet<String> ids(String words) {
     return new TreeSet<>(Stream.of(words.split(" ", -1)).filter(id -> !id.isEmpty()).toList());
@@ -33,14 +36,24 @@ class RaftMembersTest {
 
   /** A node called c3 is a spare. */
   private static NodeList list(int voters, String names) {
-    return new NodeList("g", 1, voters, "c0", ids(names).stream().map(name -> new NodeList.Node(name, name.equals("c3"), name, "")).toList(), List.of());
+    return new NodeList(
+        "g",
+        1,
+        voters,
+        "c0",
+        ids(names).stream()
+            .map(name -> new NodeList.Node(name, name.equals("c3"), name, ""))
+            .toList(),
+        List.of());
   }
 
   @Test
   void oneVoterBecomesThreeOnlyWhenBothOthersAreReady() {
     RaftMembers alone = members("c0@1", "");
-    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), NOBODY_GONE)).isEqualTo(alone);
-    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c2@1"), NOBODY_GONE)).isEqualTo(THREE);
+    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1"), NOBODY_GONE))
+        .isEqualTo(alone);
+    assertThat(alone.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c2@1"), NOBODY_GONE))
+        .isEqualTo(THREE);
   }
 
   @Test
@@ -49,7 +62,8 @@ class RaftMembersTest {
     Map<String, String> others = answering("c0@1 c1@1 c3@1 c4@1");
     assertThat(THREE.next(five, others, NOBODY_GONE)).isEqualTo(members("c0@1 c1@1 c2@1", "c4@1"));
     assertThat(THREE.next(five, others, C2_GONE)).isEqualTo(members("c0@1 c1@1 c4@1", ""));
-    assertThat(THREE.next(list(3, "c0 c1 c2 c3"), others, C2_GONE)).isEqualTo(members("c0@1 c1@1 c3@1", ""));
+    assertThat(THREE.next(list(3, "c0 c1 c2 c3"), others, C2_GONE))
+        .isEqualTo(members("c0@1 c1@1 c3@1", ""));
   }
 
   @Test
@@ -60,11 +74,15 @@ class RaftMembersTest {
   /** Rule C17. */
   @Test
   void aNodeThatTheOperatorHasNotListedIsNeverPromoted() {
-    assertThat(THREE.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c9@1"), C2_GONE)).isEqualTo(THREE);
+    assertThat(THREE.next(list(3, "c0 c1 c2"), answering("c0@1 c1@1 c9@1"), C2_GONE))
+        .isEqualTo(THREE);
   }
 
   @Test
   void aReplacedVoterReturnsAsAStandby() {
-    assertThat(members("c0@1 c1@1 c4@1", "").next(list(3, "c0 c1 c2 c4"), answering("c0@1 c1@1 c2@2 c4@1"), NOBODY_GONE)).isEqualTo(members("c0@1 c1@1 c4@1", "c2@2"));
+    assertThat(
+            members("c0@1 c1@1 c4@1", "")
+                .next(list(3, "c0 c1 c2 c4"), answering("c0@1 c1@1 c2@2 c4@1"), NOBODY_GONE))
+        .isEqualTo(members("c0@1 c1@1 c4@1", "c2@2"));
   }
 }

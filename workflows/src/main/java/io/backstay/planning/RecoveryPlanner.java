@@ -1,17 +1,17 @@
 package io.backstay.planning;
 
-import java.util.HashMap;
-import io.backstay.model.OperationKind;
-import io.backstay.wire.Reply;
 import io.backstay.activity.ServerCalls;
 import io.backstay.diagnosis.Site;
 import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RecoveryPlan;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Evidence;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -25,7 +25,8 @@ record RecoveryPlanner(ServerCalls calls) {
     Set<String> servers = new TreeSet<>(record.copies());
     servers.addAll(record.storages());
     servers.addAll(record.senders());
-    Map<String, Reply.Volumes> heard = new HashMap<>(new ServersAsked(calls).about(volume, servers));
+    Map<String, Reply.Volumes> heard =
+        new HashMap<>(new ServersAsked(calls).about(volume, servers));
     if (view.reservations().stream().noneMatch(held -> held.volume().equals(volume)))
       heard.computeIfPresent(record.storage(), (_, answer) -> withoutBackups(answer));
     Evidence evidence =
@@ -46,7 +47,8 @@ record RecoveryPlanner(ServerCalls calls) {
    * recovery (rule C1). The server would park it, so the recovery must not rely on it.
    */
   private static Reply.Volumes withoutBackups(Reply.Volumes answer) {
-    return new Reply.Volumes(answer.volumes().stream().map(RecoveryPlanner::withoutBackups).toList());
+    return new Reply.Volumes(
+        answer.volumes().stream().map(RecoveryPlanner::withoutBackups).toList());
   }
 
   private static Reply.VolumeFacts withoutBackups(Reply.VolumeFacts facts) {

@@ -50,8 +50,7 @@ record Replicating(RunSteps steps, Replicate.Input input) {
           steps.order(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
-    for (String server : plan.told())
-      steps.tell(server, epoch, signed);
+    for (String server : plan.told()) steps.tell(server, epoch, signed);
     return plan;
   }
 }

@@ -1,12 +1,10 @@
 package io.backstay.worker;
 
-import java.util.function.Function;
-import io.backstay.activity.Holders;
-import io.temporal.common.interceptors.WorkerInterceptor;
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED;
 import static io.temporal.api.enums.v1.EventType.EVENT_TYPE_WORKFLOW_TASK_COMPLETED;
 
 import com.google.protobuf.ByteString;
+import io.backstay.activity.Holders;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.QuickTime;
 import io.backstay.activity.StepNews;
@@ -42,6 +40,7 @@ import io.temporal.api.workflowservice.v1.StartWorkflowExecutionRequest;
 import io.temporal.client.WorkflowClient;
 import io.temporal.client.WorkflowClientOptions;
 import io.temporal.client.WorkflowException;
+import io.temporal.common.interceptors.WorkerInterceptor;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import io.temporal.serviceclient.WorkflowServiceStubsOptions;
 import io.temporal.testing.TestEnvironmentOptions;
@@ -55,6 +54,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 
 /** A group in memory whose worker uses the Java test server in the same process. */
 final class TestGroup implements AutoCloseable {
@@ -131,7 +131,8 @@ final class TestGroup implements AutoCloseable {
   }
 
   TestWorker startWorker() {
-    TestWorker worker = new TestWorker(stubs -> new TemporalHolders(stubs, namespace), _ -> List.of());
+    TestWorker worker =
+        new TestWorker(stubs -> new TemporalHolders(stubs, namespace), _ -> List.of());
     workers.add(worker);
     return worker;
   }

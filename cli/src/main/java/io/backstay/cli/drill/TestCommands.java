@@ -141,12 +141,11 @@ public final class TestCommands {
     private static String leader(Shell shell, String attempted)
         throws IOException, InterruptedException, RefusedException {
       Optional<String> leader = shell.client().catalog().status().leader();
-      return leader.orElseThrow(
-          () ->
-              new RefusedException(
-                  Refusal.of(RefusalCode.UNREACHABLE, "the catalog has no leader")
-                      .attempted(attempted)
-                      .next("backstay catalog status")));
+      return leader.orElseThrow(() ->
+          new RefusedException(
+              Refusal.of(RefusalCode.UNREACHABLE, "the catalog has no leader")
+                  .attempted(attempted)
+                  .next("backstay catalog status")));
     }
 
     /** Only this host's servers see the failure. For a partition, one side is enough. */

@@ -36,6 +36,7 @@ class CheckTest {
         List.of(),
         temporal,
         Optional.of(NOW),
+        Optional.empty(),
         List.of(volumes),
         List.of(),
         1,

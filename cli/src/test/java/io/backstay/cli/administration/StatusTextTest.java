@@ -143,6 +143,7 @@ class StatusTextTest {
         List.of(servers),
         new StatusReport.Temporal("t:1", "", Optional.empty(), true, "n", State.UP, T, NO_TEXT),
         T,
+        Optional.empty(),
         volumes,
         List.of(WAITING, RUNNING),
         Protocol.VERSION_MAX - 1,

@@ -65,7 +65,7 @@ class NotifierTest {
             () ->
                 new DoctorReport(
                     NOON, looks.poll().stream().map(NotifierTest::finding).toList(), List.of()))
-        .run();
+        .run(Notifier.Scope.ALL);
   }
 
   /** A clock on which every sleep returns immediately. */

@@ -77,8 +77,6 @@ record NodeProblems(
         Remedy.byHand("start or reconnect the hosts. If they are permanently lost: " + recover));
   }
 
-  
-
   private Optional<Problem> behind(CatalogStatus.Node node) {
     boolean isLate =
         node.since().filter(since -> since.plus(BEHIND_MAX).isBefore(report.time())).isPresent();

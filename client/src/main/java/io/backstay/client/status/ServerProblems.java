@@ -283,7 +283,8 @@ final class ServerProblems {
       List<Problem> each =
           all.stream()
               .sorted(Comparator.comparing(one -> MAIN_FIRST.indexOf(one.away())))
-              .map(one -> withMajority(problem(one, volumes))).toList();
+              .map(one -> withMajority(problem(one, volumes)))
+              .toList();
       problems.add(each.size() == 1 ? each.getFirst() : together(cause, each));
     });
     return problems;
@@ -293,11 +294,22 @@ final class ServerProblems {
   private Problem withMajority(Problem problem) {
     boolean isVoter =
         problem.kind() == Kind.NODE_AWAY
-            && report.catalog().filter(nodes -> nodes.leader().isPresent()).stream().flatMap(nodes -> nodes.nodes().stream()).anyMatch(node -> node.name().equals(problem.about()) && node.role().votes());
+            && report.catalog().filter(nodes -> nodes.leader().isPresent()).stream()
+                .flatMap(nodes -> nodes.nodes().stream())
+                .anyMatch(node -> node.name().equals(problem.about()) && node.role().votes());
     if (!isVoter) return problem;
     List<String> evidence = new ArrayList<>(problem.evidence());
-    evidence.add("the catalog works without %s, but the loss of another voter would stop it".formatted(problem.about()));
-    return new Problem(problem.kind(), problem.on(), problem.since(), evidence, problem.remedy(), problem.better(), problem.otherwise());
+    evidence.add(
+        "the catalog works without %s, but the loss of another voter would stop it"
+            .formatted(problem.about()));
+    return new Problem(
+        problem.kind(),
+        problem.on(),
+        problem.since(),
+        evidence,
+        problem.remedy(),
+        problem.better(),
+        problem.otherwise());
   }
 
   private boolean isSilent(String host) {
@@ -316,8 +328,13 @@ final class ServerProblems {
         main.on(),
         main.since(),
         Stream.concat(
-            Stream.of("none of the servers on %s is responding (%s): %s".formatted(host, names, main.evidence().getFirst())),
-            each.stream().filter(one -> one.kind() == Kind.NODE_AWAY).flatMap(one -> one.evidence().stream().skip(1))).toList(),
+                Stream.of(
+                    "none of the servers on %s is responding (%s): %s"
+                        .formatted(host, names, main.evidence().getFirst())),
+                each.stream()
+                    .filter(one -> one.kind() == Kind.NODE_AWAY)
+                    .flatMap(one -> one.evidence().stream().skip(1)))
+            .toList(),
         main.remedy(),
         List.of(),
         main.kind() == Kind.CATALOG_AWAY ? afterTakeover(otherwise) : otherwise);

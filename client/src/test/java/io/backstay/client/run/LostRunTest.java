@@ -1,6 +1,5 @@
 package io.backstay.client.run;
 
-import io.backstay.model.RefusedException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +8,7 @@ import io.backstay.activity.QuickTime;
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.Connection;
 import io.backstay.model.OpenRun;
+import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;

@@ -74,7 +74,7 @@ class ServerSetTest {
 
   private ServerClient.Changed change(Map<String, String> given, String... removed)
       throws Exception {
-    return ServerClient.change(catalog, "c0", "a0", given, List.of(removed));
+    return ServerClient.change(catalog, "a0", given, List.of(removed));
   }
 
   @Test

@@ -1,9 +1,5 @@
 package io.backstay.client.status;
 
-import io.backstay.model.CatalogMark;
-import io.backstay.model.History;
-import io.backstay.model.Role;
-import io.backstay.model.ServerRecord;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -12,7 +8,11 @@ import io.backstay.client.status.CatalogStatus.Part;
 import io.backstay.client.status.CatalogStatus.State;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
 import io.backstay.model.NodeList;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeFacts;
 import java.time.Duration;
@@ -60,7 +60,13 @@ class CatalogStatusTest {
           Optional.empty(),
           Optional.of(
               new NodeFacts.Details(
-                  term, Optional.of(mark), stateHash, false, notifies, operators, Optional.empty())));
+                  term,
+                  Optional.of(mark),
+                  stateHash,
+                  false,
+                  notifies,
+                  operators,
+                  Optional.empty())));
     }
   }
 

@@ -96,7 +96,12 @@ public final class NodeChanges {
     for (String host : hosts) {
       if (nodeOn(known, host).isPresent()) continue;
       invite(known, host);
-      await(JOIN_MAX, attempted, "%s has not started its node; on that host, see logs/join.out in the group's directory".formatted(host), () -> nodeOn(NodeLists.current(servers), host).isPresent());
+      await(
+          JOIN_MAX,
+          attempted,
+          "%s has not started its node; on that host, see logs/join.out in the group's directory"
+              .formatted(host),
+          () -> nodeOn(NodeLists.current(servers), host).isPresent());
     }
 
     Membership enrolled = NodeLists.current(servers);

@@ -1,22 +1,22 @@
 package io.backstay.host.group;
 
-import io.backstay.server.CatalogCopy;
-import io.backstay.model.CatalogMark;
-import io.backstay.wire.Cbor;
-import io.backstay.pki.CertificateAuthority;
-import io.backstay.pki.CertificateFiles;
-import io.backstay.model.History;
-import io.backstay.authority.PeerUri;
-import io.backstay.wire.Reply;
-import io.backstay.model.Role;
-import io.backstay.model.ServerRecord;
-import io.backstay.seam.Time;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.authority.PeerUri;
 import io.backstay.authority.Signer;
+import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
 import io.backstay.model.NodeList;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.pki.CertificateAuthority;
+import io.backstay.pki.CertificateFiles;
+import io.backstay.seam.Time;
+import io.backstay.server.CatalogCopy;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

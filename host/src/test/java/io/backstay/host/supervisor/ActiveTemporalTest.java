@@ -1,13 +1,5 @@
 package io.backstay.host.supervisor;
 
-import java.util.concurrent.atomic.AtomicBoolean;
-import io.backstay.wire.Cbor;
-import io.backstay.model.Role;
-import io.backstay.server.ServerProcess;
-import io.backstay.model.ServerRecord;
-import io.backstay.host.group.ServerUser;
-import java.util.Set;
-import io.backstay.seam.Time;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.host.group.ActiveRole;
@@ -15,13 +7,21 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Member;
+import io.backstay.host.group.ServerUser;
 import io.backstay.model.ActiveHost;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.Time;
+import io.backstay.server.ServerProcess;
+import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

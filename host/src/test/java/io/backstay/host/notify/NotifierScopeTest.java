@@ -1,19 +1,19 @@
 package io.backstay.host.notify;
 
-import java.util.ArrayList;
-import io.backstay.wire.Cbor;
-import io.backstay.seam.Time;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
 import io.backstay.host.group.Layout;
 import io.backstay.host.notify.Notifier.Scope;
-import io.backstay.twin.OtherTime;
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A host that is not the active one only reports the end of what it has sent (rule C14). */
-class NotifierTest {
+class NotifierScopeTest {
   @TempDir private Path directory;
 
   /** One round while these servers are away. Returns the text of each notification. */
@@ -31,7 +31,7 @@ class NotifierTest {
     Path sent = Files.writeString(directory.resolve("sent"), "");
     var settings =
         new NotifySettings(Optional.of("(cat; echo) >> '%s'".formatted(sent)), Optional.empty());
-    List<Finding> findings = Stream.of(away).map(NotifierTest::away).toList();
+    List<Finding> findings = Stream.of(away).map(NotifierScopeTest::away).toList();
     Time withoutDelay =
         new OtherTime(Time.system()) {
           @Override
