@@ -1,5 +1,6 @@
 package io.backstay.activity;
 
+import io.backstay.model.OpenRun;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.Payload;
@@ -23,8 +24,8 @@ public record LatestRun(
     DescribeWorkflowExecutionResponse described,
     WorkflowExecutionStartedEventAttributes began) {
 
-  /** The memo field, a JSON string, with the original run id of a run that was started again. */
-  public static final String MEMO_ORIGINAL_RUN = "original-run";
+  
+  
 
   /**
    * Asks Temporal; empty if there is no such run.
@@ -78,7 +79,7 @@ public record LatestRun(
    * and the loss of Temporal's database (rule C1).
    */
   public String originalRunId() {
-    Payload kept = began.getMemo().getFieldsMap().get(MEMO_ORIGINAL_RUN);
+    Payload kept = began.getMemo().getFieldsMap().get(OpenRun.MEMO_ORIGINAL_RUN);
     if (kept != null) return kept.getData().toStringUtf8().replace("\"", "");
     String original = began.getOriginalExecutionRunId();
     return original.isEmpty() ? execution.getRunId() : original;

@@ -128,8 +128,9 @@ class DiskReplacementTest {
     Path old = pull(3);
     LiveGroup.await("the disk is missing", () -> state(3).equals("MISSING"));
 
-    assertThat(group.ask("disk", "fail", "a0", slot(3)).error().toString())
-        .contains("on the disk " + slot(3), "--yes");
+    JsonNode unconfirmed = group.ask("disk", "fail", "a0", slot(3)).error();
+    assertThat(unconfirmed.toString()).contains("on the disk " + slot(3));
+    assertThat(unconfirmed.path("next").toString()).contains("--yes");
     assertThat(group.ask("disk", "fail", "a0", slot(1)).error().toString())
         .contains("on the healthy disk " + slot(1));
     Answer failed = group.run("disk", "fail", "a0", slot(3), "--yes");

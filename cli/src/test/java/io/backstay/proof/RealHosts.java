@@ -140,7 +140,11 @@ final class RealHosts implements AutoCloseable {
         .collect(Collectors.joining(" "));
   }
 
-  /** The path of a running host's file, as seen from this host. It changes with each boot. */
+    boolean isUp(String host) throws IOException, InterruptedException {
+    return call("list").out().lines().anyMatch(line -> line.startsWith(host + " "));
+  }
+
+/** The path of a running host's file, as seen from this host. It changes with each boot. */
   Path at(String host, String path) throws IOException {
     Path hosts = Path.of("/var", "tmp", name); // deployment/hosts
     String pid = Files.readString(hosts.resolve(host).resolve("pid")).strip();

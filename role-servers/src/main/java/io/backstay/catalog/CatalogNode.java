@@ -1,5 +1,6 @@
 package io.backstay.catalog;
 
+import io.backstay.model.Role;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.NodeList;
@@ -83,7 +84,10 @@ public final class CatalogNode implements RoleService {
 
   private Optional<String> loggedLeader = Optional.empty();
 
-  private sealed interface Mode {
+  /** The commit index at the previous call of {@link #nudge}. */
+ private long nudgedAt;
+
+private sealed interface Mode {
     record Single() implements Mode {}
 
     record Member(RaftStore store) implements Mode {}
@@ -124,7 +128,7 @@ public final class CatalogNode implements RoleService {
       mode = new Mode.Single();
     }
     repeat("look after the node", LOOK_EVERY, this::look);
-    repeat("choose the voters", LOOK_EVERY, this::chooseMembers);
+    repeat("choose the voters", LOOK_EVERY, this::chooseMembers); repeat("help a follower to catch up", REOPEN_EVERY, this::nudge);
     TemporalWatch temporal = new TemporalWatch(peers, time);
     repeat("watch Temporal", WATCH_EVERY, () -> watch(temporal));
   }
@@ -196,7 +200,8 @@ public final class CatalogNode implements RoleService {
     } else if (store.needsRestart()) {
       close(new Mode.Empty());
       open();
-    } else if (store.isLeader() && peers.isOwnClockWrong()) {
+    } else if (store.isLeader() && (peers.isOwnClockWrong() || peers.isUnreachable())) {
+      // Raft would keep such a leader, although it serves nobody.
       store.stepDown();
     } else if (isAlone(store)) {
       becomeSingle(store);
@@ -247,10 +252,11 @@ public final class CatalogNode implements RoleService {
     return site.membership().list().flatMap(list -> list.node(node)).isPresent();
   }
 
-  private boolean isAlone(RaftStore store) {
+  /** A leader that has just removed itself also sees one voter, but that is another node. */
+private boolean isAlone(RaftStore store) {
     return store.isLeader()
         && store.isStable()
-        && store.members().voters().size() + store.members().standbys().size() == 1
+        && store.members().voters().equals(Set.of(store.identity().id())) && store.members().standbys().isEmpty()
         && !store.newest().orElseThrow().membership().isReplicated();
   }
 
@@ -373,7 +379,21 @@ public final class CatalogNode implements RoleService {
     LOG.info("the voters are now {}, and the standbys {}", next.voters(), next.standbys());
   }
 
-  private void watch(TemporalWatch temporal)
+  /**
+   * Ratis resends entries that a follower has already acknowledged only together with a new one. In
+   * an idle group, a node that was rolled back to a snapshot would therefore stay behind.
+   */
+  private void nudge() throws InterruptedException {
+    Optional<RaftStore> leading = raft().filter(RaftStore::isLeader);
+    long before = nudgedAt;
+    nudgedAt = leading.map(RaftStore::commitIndex).orElse(0L);
+    if (leading.isEmpty() || before != nudgedAt) return;
+    if (peers.answering().values().stream()
+        .anyMatch(facts -> facts.id().isPresent() && leading.get().knows(facts.name()) && facts.lastIndex() < before))
+      leading.get().commitNothing();
+  }
+
+private void watch(TemporalWatch temporal)
       throws IOException, RefusedException, InterruptedException {
     Optional<RaftStore> leading = raft().filter(RaftStore::isLeader);
     if (leading.isEmpty()) return;
@@ -395,6 +415,7 @@ public final class CatalogNode implements RoleService {
   public Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException {
     if (command instanceof Command.ForNode) CommandRights.requireRole(peer, command);
+    if (peer.role() == Role.CATALOG && !peer.name().equals(name)) peers.noteAsked();
     return switch (command) {
       case Command.DescribeNode(boolean details) -> facts(details);
       case Command.RaftCall call -> deliver(peer.name(), call);
@@ -450,7 +471,7 @@ public final class CatalogNode implements RoleService {
         store.map(RaftStore::commitIndex).orElse(revision),
         now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftStore::leader),
         List.copyOf(members.voters()),
-        List.copyOf(members.standbys()),
+        List.copyOf(members.standbys()), store.filter(one -> !one.isStable()).isPresent(),
         peers.seen(),
         state.flatMap(one -> one.nodes().signed()),
         time.now(),

@@ -37,7 +37,7 @@ final class NodeWatch {
   private final Map<String, Instant> behindSince = new ConcurrentHashMap<>();
   private final Set<String> asking = ConcurrentHashMap.newKeySet();
   private final Map<String, Semaphore> unanswered = new ConcurrentHashMap<>();
-  private final long begunNanos;
+  private final long begunNanos; private volatile long askedNanos;
 
   /**
    * @param offset how far the node's clock is ahead of ours
@@ -48,7 +48,7 @@ final class NodeWatch {
     this.self = self;
     this.site = site;
     this.time = time;
-    this.begunNanos = time.nanos();
+    this.begunNanos = time.nanos(); this.askedNanos = begunNanos;
   }
 
   Reply ask(String server, Command command, Duration limit)
@@ -67,14 +67,13 @@ final class NodeWatch {
   /** Asks a node now; empty if it does not answer. */
   Optional<NodeFacts> describe(String node) {
     try {
-      long askedNanos = time.nanos();
-      if (!(ask(node, new Command.DescribeNode(false), FRESH) instanceof NodeFacts facts))
+      long sentNanos = time.nanos(); if (!(ask(node, new Command.DescribeNode(false), FRESH) instanceof NodeFacts facts))
         return Optional.empty();
       if (!facts.id().map(NodeFacts::nameOf).orElse(node).equals(node)) return Optional.empty();
       // An answer that was delayed, for example while this host was frozen, is not fresh.
       heard.put(
           node,
-          new Heard(facts, askedNanos, time.now(), Duration.between(time.now(), facts.clock())));
+          new Heard(facts, sentNanos, time.now(), Duration.between(time.now(), facts.clock())));
       return Optional.of(facts);
     } catch (IOException e) {
       return Optional.empty();
@@ -152,7 +151,17 @@ final class NodeWatch {
         time.nanos() - Optional.ofNullable(heard.get(node)).map(Heard::nanos).orElse(begunNanos));
   }
 
-  boolean isOwnClockWrong() {
+    /** Notes that another node has reached this one. */
+  void noteAsked() {
+    askedNanos = time.nanos();
+  }
+
+  /** Whether this node reaches others, but none of them reaches it, as behind a firewall. */
+  boolean isUnreachable() {
+    return time.nanos() - askedNanos > FRESH.toNanos() && !answering().isEmpty();
+  }
+
+boolean isOwnClockWrong() {
     return isClockWrong(self);
   }
 

@@ -257,7 +257,14 @@ final class RaftStore implements CatalogStore {
       replies.forEach((request, reply) -> request.reply = Optional.of(reply));
   }
 
-  /** Returns whether the entry was committed and applied. A skipped one is decided again. */
+  /** Appends an entry that changes nothing. */
+  void commitNothing() throws InterruptedException {
+    try (var _ = round.holdInterruptibly()) {
+      if (isLeader()) commit(new RaftEntry(newest().orElseThrow().revision(), List.of()));
+    }
+  }
+
+/** Returns whether the entry was committed and applied. A skipped one is decided again. */
   private boolean commit(RaftEntry entry) throws InterruptedException {
     RaftClientRequest request =
         RaftClientRequest.newBuilder()

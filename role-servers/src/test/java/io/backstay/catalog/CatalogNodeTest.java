@@ -308,4 +308,35 @@ class CatalogNodeTest {
                   .isEqualTo(LongStream.rangeClosed(1, all.size()).boxed().toList()));
     }
   }
+
+  @Test
+  @Extra
+  void aLeaderThatAcceptsNoConnectionsStepsDown() throws Exception {
+    try (Nodes nodes = Nodes.three(root)) {
+      String leader = nodes.leader();
+      List<String> others = nodes.besides(leader);
+      others.forEach(other -> nodes.cut(other, leader));
+
+      nodes.await("another leader", () -> others.stream().anyMatch(other -> nodes.facts(other).state() == NodeFacts.State.LEADER));
+    }
+  }
+
+
+  /** Each term begins another log segment. */
+  @Test
+  @Extra
+  void allNodesRestartTogetherAsThemselves() throws Exception {
+    try (Nodes nodes = Nodes.three(root)) {
+      List<String> voters = nodes.facts("c0").voters();
+      for (int round = 1; round <= 3; round++) {
+        nodes.done(write(round));
+        for (String name : THREE) nodes.stop(name);
+        for (String name : THREE) nodes.start(name);
+        nodes.awaitSameState(THREE);
+      }
+      assertThat(nodes.facts("c0").voters()).isEqualTo(voters);
+      assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
+    }
+  }
+
 }

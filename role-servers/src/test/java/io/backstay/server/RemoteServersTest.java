@@ -1,5 +1,6 @@
 package io.backstay.server;
 
+import io.backstay.wire.CatalogProof;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -128,12 +129,7 @@ class RemoteServersTest {
     public Reply answer(Peer peer, Command command) throws InterruptedException {
       asked.incrementAndGet();
       return switch (command) {
-        case Command.ReadCatalog read
-            when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> {
-          shortened.incrementAndGet();
-          yield new Reply.SameVolumes(records.withVolumes(List.of(), List.of()));
-        }
-        case Command.ReadCatalog read -> records;
+        case Command.ReadCatalog read when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> { shortened.incrementAndGet(); yield new Reply.SameVolumes(proven().withVolumes(List.of(), List.of())); } case Command.ReadCatalog read -> proven();
 
         case Command.ListVolumes hangs -> {
           never.await();
@@ -247,7 +243,7 @@ class RemoteServersTest {
 
     assertThat(servers.catalog().server("a0").orElseThrow().address()).isEqualTo("a0:2");
     assertThat(catalog.shortened).hasValue(1);
-    assertThat(CatalogCopy.load(copies).orElseThrow().records()).isEqualTo(records);
+    assertThat(CatalogProof.of(CatalogCopy.load(copies).orElseThrow().records())).isEqualTo(CatalogProof.of(records));
 
     records = records(9, "a0:2", List.of());
     assertThat(servers.catalog().volumes()).isEmpty();
@@ -439,7 +435,11 @@ class RemoteServersTest {
     assertThat(copies.read(CatalogCopy.FILE)).isNotEqualTo(first);
   }
 
-  private RemoteServers servers() throws IOException {
+  private Reply.CatalogRecords proven() {
+    return records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))));
+  }
+
+private RemoteServers servers() throws IOException {
     return servers(new GroupAuthority(ca.authority(), "s0", "n0", time));
   }
 

@@ -1,5 +1,8 @@
 package io.backstay.server;
 
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
+import io.backstay.authority.Signer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -40,7 +43,7 @@ class ServerProcessTest {
   private final HttpClient http = HttpClient.newHttpClient();
   private final CountDownLatch mayStart = new CountDownLatch(1);
   private final CompletableFuture<Void> stoppedRole = new CompletableFuture<>();
-  private CertificateAuthority ca;
+  private CertificateAuthority ca; private Signer signer;
   private ServerProcess catalog;
 
   /** A catalog whose only record is its own. */
@@ -56,12 +59,9 @@ class ServerProcessTest {
         throw new RefusedException(RefusalCode.UNSUPPORTED, "only that");
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
-      return Brief.catalogRecords(
-          new CatalogMark(new History("0000000a", List.of()), 1),
-          "home",
-          List.of(self),
-          List.of(),
-          List.of());
+      Reply.CatalogRecords records = Brief.catalogRecords(
+          new CatalogMark(new History("0000000a", List.of()), 1), "home", List.of(self), List.of(), List.of());
+      return records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))));
     }
 
     @Override
@@ -73,6 +73,8 @@ class ServerProcessTest {
   @BeforeEach
   void openTheCatalog() throws Exception {
     ca = CertificateAuthority.create(directory, "home", Time.system());
+    CertificateFiles signing = ca.issueSigning("c0", Role.CATALOG, directory);
+    signer = Signer.load(signing.key(), signing.certificate());
     catalog = open("c0", Role.CATALOG, "127.0.0.1:1");
   }
 

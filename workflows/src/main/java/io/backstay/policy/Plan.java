@@ -1,5 +1,8 @@
 package io.backstay.policy;
 
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import io.backstay.model.OpenRun;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -31,7 +34,22 @@ public interface Plan {
    * A plan that a run keeps if it is started again (rule C1), because it could not be made a second
    * time: another point may be the newest by then, or the run has removed what it planned from.
    */
-  interface Kept extends Plan {}
+  interface Kept extends Plan {
+    /**
+     * @throws RefusedException {@code bad-input} if this version has no such plan
+     */
+    static Kept read(OpenRun.KeptPlan kept) throws RefusedException {
+      try {
+        Class<?> type = Class.forName(Plan.class.getPackageName() + "." + kept.type());
+        return Cbor.json().readValue(kept.json(), type.asSubclass(Kept.class));
+      } catch (IOException | ClassNotFoundException | ClassCastException e) {
+        throw new RefusedException(
+            Refusal.of(RefusalCode.BAD_INPUT, "the run's earlier plan cannot be read")
+                .found(e.toString())
+                .next("start the run again"));
+      }
+    }
+  }
 
   Head head();
 

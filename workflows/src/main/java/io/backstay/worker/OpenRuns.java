@@ -159,7 +159,7 @@ final class OpenRuns {
   /** A restarted run skips the steps that are done, and so may not release their reservation. */
   private void finish(OpenRun run, LatestRun ended)
       throws RefusedException, IOException, InterruptedException {
-    if (ended.began().getMemo().containsFields(LatestRun.MEMO_ORIGINAL_RUN))
+    if (ended.began().getMemo().containsFields(OpenRun.MEMO_ORIGINAL_RUN))
       releaseAll(run, servers.catalog());
     forget(run);
   }
@@ -202,7 +202,7 @@ final class OpenRuns {
 
   private void restart(OpenRun run) throws IOException {
     Memo.Builder memo =
-        Memo.newBuilder().putFields(LatestRun.MEMO_ORIGINAL_RUN, payload(run.originalRunId()));
+        Memo.newBuilder().putFields(OpenRun.MEMO_ORIGINAL_RUN, payload(run.originalRunId()));
     run.plan().ifPresent(plan -> memo.putFields(Attributes.MEMO_PLAN, payload(plan)));
     try {
       temporal

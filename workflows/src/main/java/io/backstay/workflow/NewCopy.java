@@ -58,7 +58,7 @@ public interface NewCopy extends Run {
   @WorkflowMethod(name = "NewCopy")
   Result run(Input input);
 
-  /** Records the substitute, then replicates or synchronizes. */
+  /** Records which archive replaces the lost one, then fills it by replication or synchronization. */
   final class Workflow extends StepwiseRun implements NewCopy {
     public Workflow() {
       super(OperationKind.REPLICATE);

@@ -1,10 +1,10 @@
 package io.backstay.workflow;
 
+import io.backstay.model.RefusedException;
 import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
 import io.backstay.activity.DqliteActivities;
-import io.backstay.activity.LatestRun;
 import io.backstay.activity.OperationActivities;
 import io.backstay.activity.OperationActivities.Order;
 import io.backstay.activity.PointActivities;
@@ -23,7 +23,6 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RecoveryPlan;
-import io.backstay.wire.Cbor;
 import io.temporal.activity.ActivityCancellationType;
 import io.temporal.activity.ActivityOptions;
 import io.temporal.common.RetryOptions;
@@ -33,7 +32,6 @@ import io.temporal.failure.CanceledFailure;
 import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.CancellationScope;
 import io.temporal.workflow.Workflow;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -131,9 +129,9 @@ final class RunSteps {
     return originalRun() + "/" + step;
   }
 
-  /** The id with which the run first started. See {@link LatestRun#originalRunId}. */
+  /** The id with which the run first started. It survives a reset, and the loss of Temporal. */
   String originalRun() {
-    String kept = Workflow.getMemo(LatestRun.MEMO_ORIGINAL_RUN, String.class, String.class);
+    String kept = Workflow.getMemo(OpenRun.MEMO_ORIGINAL_RUN, String.class, String.class);
     return kept != null ? kept : Workflow.getInfo().getOriginalExecutionRunId();
   }
 
@@ -245,15 +243,10 @@ final class RunSteps {
   private static <P extends Plan> Optional<P> keptPlan() {
     OpenRun.KeptPlan kept =
         Workflow.getMemo(Attributes.MEMO_PLAN, OpenRun.KeptPlan.class, OpenRun.KeptPlan.class);
-    if (kept == null) return Optional.empty();
     try {
-      Class<?> type = Class.forName(Plan.class.getPackageName() + "." + kept.type());
-      return Optional.of((P) Cbor.json().readValue(kept.json(), type.asSubclass(Plan.Kept.class)));
-    } catch (IOException | ClassNotFoundException | ClassCastException e) {
-      throw RefusalFailure.of(
-          Refusal.of(RefusalCode.BAD_INPUT, "the run's earlier plan cannot be read")
-              .found(e.toString())
-              .next("start the run again"));
+      return kept == null ? Optional.empty() : Optional.of((P) Plan.Kept.read(kept));
+    } catch (RefusedException e) {
+      throw RefusalFailure.of(e.refusal());
     }
   }
 

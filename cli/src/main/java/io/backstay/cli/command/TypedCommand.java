@@ -87,8 +87,7 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
       if (group.isOfOperator()) local.client(group).servers().log(given);
       else {
         new CommandLog(shell.layout()).add(given);
-        if (group.isOfFirstHost()
-            && new LostCatalog(shell.layout(), group).usesRaft()
+        if (group.isOfFirstHost() && group.ownNode().isPresent() && new LostCatalog(shell.layout(), group).usesRaft()
             && local.processes().lives(group)) local.client(group).servers().logOnNodes(given);
       }
     } catch (IOException | RefusedException e) {

@@ -1,5 +1,6 @@
 package io.backstay.cli.harness;
 
+import io.backstay.host.supervisor.ProcessIdentity;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.status.SimulatedFailure;
 import io.backstay.model.Refusal;
@@ -61,11 +62,7 @@ public final class ThreeHosts {
     first.succeed("kit", "write", kit, "--passphrase-file", passphrase.toString());
   }
 
-  /**
-   * The hosts share 127.0.0.1 for their metrics, and 'catalog add' makes both look for a free port
-   * at the same time. With two servers each, they find different ones: the third host's worker has
-   * the port number that the second host chooses next.
-   */
+  
   private static ScratchGroup join(ScratchGroup first, String name, String address)
       throws RefusedException {
     JsonNode invited =
@@ -79,8 +76,7 @@ public final class ThreeHosts {
 
   /** Sends SIGKILL to a server on any host, and keeps it down until {@link #revive}. */
   public void kill(String server) throws IOException, InterruptedException {
-    ScratchGroup host =
-        hosts.stream().filter(one -> one.process(server).isPresent()).findFirst().orElseThrow();
+    ScratchGroup host = hostOf(server);
     host.kill(server);
     // The supervisor starts the server again, but it then waits for the end of this failure.
     Instant now = time.now();
@@ -91,7 +87,16 @@ public final class ThreeHosts {
                 SimulatedFailure.Kind.SERVER, List.of(server), now, now.plus(DOWN_MAX)));
   }
 
-  /** Lets the killed servers start again. Does not wait for them. */
+  /** The process of a running server on any host. */
+  public ProcessIdentity process(String server) {
+    return hostOf(server).process(server).orElseThrow();
+  }
+
+  private ScratchGroup hostOf(String server) {
+    return hosts.stream().filter(one -> one.process(server).isPresent()).findFirst().orElseThrow();
+  }
+
+/** Lets the killed servers start again. Does not wait for them. */
   public void revive() throws IOException {
     for (ScratchGroup host : hosts) host.layout().simulatedFailures().end();
   }

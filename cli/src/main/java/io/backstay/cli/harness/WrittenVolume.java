@@ -81,7 +81,7 @@ public class WrittenVolume implements AutoCloseable {
     }
   }
 
-  /** Pauses the client, and returns the gid of the state that it has written. */
+  /** Pauses the client, takes a snapshot, and returns the snapshot's gid. */
   public long pauseAndSnapshot() throws IOException, InterruptedException, RefusedException {
     writer.client().pause();
     return group.succeed("snapshot", "take", name).path("gid").asLong();

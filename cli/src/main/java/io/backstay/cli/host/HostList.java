@@ -26,7 +26,7 @@ final class HostList extends ShellCommand {
     Table table = new Table("host", "address", "servers", "state", "certificate");
     for (StatusClient.ListedHost host : hosts)
       table.row(
-          host.hasCatalog() ? host.host() + " (catalog)" : host.host(),
+          host.hasCatalog() ? host.host() + " (first host)" : host.host(),
           host.address(),
           String.join(", ", host.servers()),
           state(host),

@@ -156,7 +156,7 @@ public final class InviteCommand extends ShellCommand {
   private Map<String, Role> present(GroupFile group) throws IOException, InterruptedException {
 
     Map<String, Role> present = new TreeMap<>();
-    Membership known = shell.localGroup().connection().servers(group).catalog().membership();
+    Membership known = shell.localGroup().client(group).servers().membership();
     for (ServerRecord server : known.servers())
       if (server.node().equals(host) && !known.hasRetired(server.name()))
         present.put(server.name(), server.role());

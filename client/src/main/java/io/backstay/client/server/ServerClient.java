@@ -50,7 +50,12 @@ public final class ServerClient {
     return servers.catalog().servers();
   }
 
-  /** Whether the catalog server is reachable. */
+  /** The servers and the list of nodes. */
+  public Membership membership() throws IOException, InterruptedException {
+    return servers.catalog().membership();
+  }
+
+/** Whether the catalog server is reachable. */
   public boolean catalogAnswers() throws IOException, InterruptedException {
     try {
       return !servers.catalog().isCopy();

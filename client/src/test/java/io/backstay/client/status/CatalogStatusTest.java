@@ -53,7 +53,7 @@ class CatalogStatusTest {
           index,
           Optional.of("c0"),
           List.of("c0@1", "c1@1", "c2@1"),
-          List.of("c3@1"),
+          List.of("c3@1"), false,
           peers,
           Optional.empty(),
           clock,

@@ -132,7 +132,9 @@ final class Staging implements Closeable {
 
   /** The payloads that a window needs, sorted by address. The arrays grow to 8 MiB at most. */
   private final class Plan {
-    private long[] sectors = new long[EXTENTS_BEFORE];
+    private static final int INITIAL_CAPACITY = 256;
+
+ private long[] sectors = new long[INITIAL_CAPACITY];
     private long[] positions = new long[sectors.length];
     private int[] lengths = new int[sectors.length];
 

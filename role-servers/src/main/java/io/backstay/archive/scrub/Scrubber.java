@@ -171,7 +171,7 @@ public final class Scrubber implements Task<ArchiveVolume, Scrub> {
         .toList();
   }
 
-  /** Also if the last pass seems to be far in the future, because the clock was wrong. */
+  /** A last pass with a time far in the future also makes a scrub due: the clock was wrong then. */
   private boolean isDue(Subject subject) {
     Duration rest = subject.pass().isEmpty() ? FIRST_AFTER : AGAIN_AFTER;
     return subject.isUnfinished()
