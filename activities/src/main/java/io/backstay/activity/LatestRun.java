@@ -24,9 +24,6 @@ public record LatestRun(
     DescribeWorkflowExecutionResponse described,
     WorkflowExecutionStartedEventAttributes began) {
 
-  
-  
-
   /**
    * Asks Temporal; empty if there is no such run.
    *

@@ -415,6 +415,15 @@ public final class MemoryServers implements Servers {
         server.equals("c0") ? catalog.record(volume) : server(server).volumes.get(volume));
   }
 
+  /**
+   * Gives the catalog's record to the servers that it names, as happens some time after a change.
+   */
+  public synchronized void spreadRecord(String volume) {
+    ProtectionRecord record = catalog.record(volume);
+    server(record.storage()).volumes.put(volume, record);
+    for (String archive : record.copies()) server(archive).volumes.replace(volume, record);
+  }
+
   public synchronized List<Point> points(String volume) {
     return server("a0").points.of(volume);
   }

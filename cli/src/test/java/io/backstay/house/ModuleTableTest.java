@@ -59,7 +59,9 @@ class ModuleTableTest {
           List.of("com.sun.jna.", "com.sun.nio.file.", "com.fasterxml.jackson."),
           "role-servers",
           List.of(
-              "io.netty.", "org.apache.ratis.", "org.bouncycastle.",
+              "io.netty.",
+              "org.apache.ratis.",
+              "org.bouncycastle.",
               "net.openhft.hashing.",
               "org.xerial.snappy.",
               "com.github.luben.zstd.",

@@ -1,11 +1,11 @@
 package io.backstay.proof;
 
-import io.backstay.twin.Sample;
-import io.backstay.twin.Slow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.seam.Time;
+import io.backstay.twin.Sample;
+import io.backstay.twin.Slow;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,7 +47,8 @@ class AnyHostDiesTest {
   private static final List<String> NODES = List.of("h1", "h2", "h3");
   private static final String DATA = "h4";
   private static final List<String> ALL = List.of("h1", "h2", "h3", DATA);
-  private static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
+  private static final String INSTALL =
+      "apt-get install --yes --no-install-recommends /backstay.deb";
   private static final String PASS = "echo 'a long passphrase' >pass";
   private static final String TOLD = "/var/lib/backstay/told";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(5);
@@ -76,8 +77,13 @@ class AnyHostDiesTest {
   @BeforeAll
   void install(@TempDir Path scratch) throws Exception {
     hosts = RealHosts.fresh(scratch, ALL.toArray(String[]::new));
+    hosts.trainPackage();
     hosts.givePackage(ALL.toArray(String[]::new));
-    on("h1", INSTALL, "backstay up --gateways 0 --address h1", PASS,
+    on(
+        "h1",
+        INSTALL,
+        "backstay up --gateways 0 --address h1",
+        PASS,
         "backstay kit write kit --passphrase-file pass");
     join("h2", "--archives 0 --workers 1");
     join("h3", "--archives 0 --workers 1");
@@ -88,16 +94,19 @@ class AnyHostDiesTest {
     written = HostVolume.add(hosts, "written", DATA, "s1", "a1");
     for (String volume : List.of("still", "changed", "cancelled")) {
       on(DATA, fill(volume), "chown backstay /srv/" + volume);
-      asOperator("volume add %1$s --kind plain --data /srv/%1$s --on s1 --archive a1".formatted(volume));
+      asOperator(
+          "volume add %1$s --kind plain --data /srv/%1$s --on s1 --archive a1".formatted(volume));
       asOperator("backup full " + volume);
     }
     timed("catalog add, killed again and again", () -> killedUntilDone("h1", "catalog add h2 h3"));
-    for (String host : NODES) on(host, "backstay notify set --command '(cat; echo) >>%s'".formatted(TOLD));
+    for (String host : NODES)
+      on(host, "backstay notify set --command '(cat; echo) >>%s'".formatted(TOLD));
     awaitHealthy();
   }
 
   private static String fill(String volume) {
-    return "dd if=/dev/urandom of=/srv/%s bs=1M count=16 conv=notrunc status=none".formatted(volume);
+    return "dd if=/dev/urandom of=/srv/%s bs=1M count=16 conv=notrunc status=none"
+        .formatted(volume);
   }
 
   private void join(String host, String servers) throws IOException, InterruptedException {
@@ -115,14 +124,16 @@ class AnyHostDiesTest {
   @Order(1)
   void eachHostLosesPower() throws Exception {
     for (String host : NODES)
-      outage("loses power", host, one -> hosts.succeed("kill", one), one -> hosts.succeed("up", one));
+      outage(
+          "loses power", host, one -> hosts.succeed("kill", one), one -> hosts.succeed("up", one));
   }
 
   @Test
   @Order(2)
   void aHostFreezesAndWakesUp() throws Exception {
     for (String host : withRoles())
-      outage("freezes", host, one -> hosts.succeed("freeze", one), one -> hosts.succeed("thaw", one));
+      outage(
+          "freezes", host, one -> hosts.succeed("freeze", one), one -> hosts.succeed("thaw", one));
   }
 
   @Test
@@ -156,12 +167,16 @@ class AnyHostDiesTest {
   void aHostIsRolledBackToASnapshot() throws Exception {
     for (String host : withRoles()) {
       hosts.succeed("snapshot", host);
-      trial("is rolled back", host,
+      awaitHealthy();
+      trial(
+          "is rolled back",
+          host,
           one -> {
             hosts.succeed("rollback", one);
             hosts.succeed("up", one);
           },
-          _ -> {}, _ -> {});
+          _ -> {},
+          _ -> {});
     }
   }
 
@@ -170,12 +185,15 @@ class AnyHostDiesTest {
   @Order(8)
   void twoNodesAreLostAndTheRecoveryIsKilledAgainAndAgain() throws Exception {
     acknowledge("before-two", "--every 7d");
-    assertThat(hosts.run("h1", "backstay catalog recover --lost h2,h3 --yes").err()).contains("the catalog works");
+    assertThat(hosts.run("h1", "backstay catalog recover --lost h2,h3 --yes").err())
+        .contains("the catalog works");
     hosts.succeed("kill", "h2", "h3");
     await("the leader to step down", () -> hosts.run("h1", "backstay catalog status").exit() == 8);
-    assertThat(operator("schedule add minority --run snapshot --volumes written --every 7d").exit()).isNotZero();
+    assertThat(operator("schedule add minority --run snapshot --volumes written --every 7d").exit())
+        .isNotZero();
 
-    timed("two nodes are lost, and the recovery is killed again and again",
+    timed(
+        "two nodes are lost, and the recovery is killed again and again",
         () -> killedUntilDone("h1", "catalog recover --lost h2,h3 --yes"));
     asOperator("snapshot take written");
     hosts.succeed("up", "h2", "h3");
@@ -189,11 +207,24 @@ class AnyHostDiesTest {
   @Order(9)
   void allThreeNodesAreLost() throws Exception {
     acknowledge("before-three", "--every 7d");
-    await("a copy of the change", () -> on(DATA, "grep -rla before-three /var/lib/backstay/group/servers || true").contains("catalog"));
+    await(
+        "a copy of the change",
+        () ->
+            on(DATA, "grep -rla before-three /var/lib/backstay/group/servers || true")
+                .contains("catalog"));
     hosts.succeed("wipe", "h1", "h2", "h3");
-    timed("all three nodes are lost",
-        () -> on(DATA, PASS, "backstay kit restore --passphrase-file pass", "backstay snapshot take written"));
-    assertThat(Cbor.json().readTree(on(DATA, "backstay -o json schedule list")).findValuesAsText("schedule"))
+    timed(
+        "all three nodes are lost",
+        () ->
+            on(
+                DATA,
+                PASS,
+                "backstay kit restore --passphrase-file pass",
+                "backstay snapshot take written"));
+    assertThat(
+            Cbor.json()
+                .readTree(on(DATA, "backstay -o json schedule list"))
+                .findValuesAsText("schedule"))
         .containsExactlyInAnyOrderElementsOf(acknowledged);
     on(DATA, "backstay restore still --to /srv/last", "cmp /srv/still /srv/last");
   }
@@ -246,13 +277,19 @@ class AnyHostDiesTest {
     long begun = time.nanos();
     begin.on(host);
     try {
+      // The leader answers only after a majority has confirmed it.
+      asOperator("catalog export /srv/export-" + trials);
+      long answered = time.nanos();
       acknowledge("during-" + trials, "--every 7d");
-      long changed = time.nanos();
       asOperator("snapshot take written");
-      System.out.printf("| %s%s%s %s | change after %d s | run after %d s |%n", host,
+      System.out.printf(
+          "| %s%s%s %s | catalog after %d s | run after %d s |%n",
+          host,
           host.equals(leadersHost(before)) ? ", leading," : "",
           host.equals(before.path("activeHost").asText()) ? " active," : "",
-          what, seconds(changed - begun), seconds(time.nanos() - begun));
+          what,
+          seconds(answered - begun),
+          seconds(time.nanos() - begun));
       awaitRuns();
       await("the run of " + schedule, () -> outcome(schedule).equals("completed"));
       meanwhile.on(host);
@@ -265,13 +302,24 @@ class AnyHostDiesTest {
 
   /** The commands keep waiting in the background, and write their exit codes to files. */
   private void startRuns() throws IOException, InterruptedException {
-    String waiting = "(set +e; backstay --dir /alice %2$s --rate-limit 400KiB/s; echo $? >/srv/%1$s.exit) &>/srv/%1$s.out &";
-    on(DATA, "rm -f /srv/*.exit /srv/*.restored", fill("changed"),
+    String waiting =
+        "(set +e; backstay --dir /alice %2$s --rate-limit 400KiB/s; echo $? >/srv/%1$s.exit) &>/srv/%1$s.out &";
+    on(
+        DATA,
+        "rm -f /srv/*.exit /srv/*.restored",
+        fill("changed"),
         waiting.formatted("backup", "backup hash changed"),
         waiting.formatted("restore", "restore still --to h4:/srv/still.restored"));
-    String slow = asOperator("backup hash cancelled --rate-limit 10KiB/s --detach").path("workflowId").asText();
-    await("the runs to start",
-        () -> asOperator("run list --open").findValuesAsText("volume").containsAll(List.of("changed", "still")));
+    String slow =
+        asOperator("backup hash cancelled --rate-limit 10KiB/s --detach")
+            .path("workflowId")
+            .asText();
+    await(
+        "the runs to start",
+        () ->
+            asOperator("run list --open")
+                .findValuesAsText("volume")
+                .containsAll(List.of("changed", "still")));
     asOperator("run cancel --detach " + slow);
   }
 
@@ -279,7 +327,9 @@ class AnyHostDiesTest {
     for (String run : List.of("backup", "restore")) {
       Path exit = hosts.at(DATA, "/srv/%s.exit".formatted(run));
       await("the " + run, () -> Files.exists(exit) && Files.size(exit) > 0);
-      assertThat(Files.readString(exit)).as(on(DATA, "cat /srv/%s.out".formatted(run))).isEqualTo("0\n");
+      assertThat(Files.readString(exit))
+          .as(on(DATA, "cat /srv/%s.out".formatted(run)))
+          .isEqualTo("0\n");
     }
     asOperator("restore changed --to h4:/srv/changed.restored");
     on(DATA, "cmp /srv/still /srv/still.restored", "cmp /srv/changed /srv/changed.restored");
@@ -297,7 +347,8 @@ class AnyHostDiesTest {
   }
 
   private void awaitNotification(String victim) throws IOException, InterruptedException {
-    await("a notification about " + victim,
+    await(
+        "a notification about " + victim,
         () -> {
           for (String host : NODES) {
             // A host without power has no files to read.
@@ -311,36 +362,48 @@ class AnyHostDiesTest {
 
   /** {@code doctor} also compares the nodes' states at the same index. */
   private void awaitHealthy() throws IOException, InterruptedException {
-    for (String command : List.of("catalog status", "doctor")) {
-      long end = time.nanos() + AWAIT_MAX.toNanos();
-      for (var answer = operator(command); answer.exit() != 0; answer = operator(command)) {
-        assertThat(time.nanos()).as("%s", answer).isLessThan(end);
-        time.sleep(Duration.ofSeconds(2));
-      }
-    }
+    await("three healthy nodes", () -> operator("catalog status").exit() == 0);
+    // The volumes have no second copy here.
+    await(
+        "a healthy group",
+        () ->
+            Cbor.json()
+                .readTree(operator("-o json doctor").out())
+                .get("findings")
+                .findValuesAsText("kind")
+                .stream()
+                .allMatch("copies-together"::equals));
   }
 
   private void assertNothingIsLost() throws IOException, InterruptedException {
     assertThat(asOperator("schedule list").findValuesAsText("schedule"))
         .containsExactlyInAnyOrderElementsOf(acknowledged);
     // The cancelled run would need half an hour.
-    await("the cancelled run to be gone",
+    await(
+        "the cancelled run to be gone",
         () -> !asOperator("run list --open").findValuesAsText("volume").contains("cancelled"));
     written.awaitProtected();
     written.assertPointsAreWhatWasWritten(new Random(Sample.seed()));
     for (String host : NODES)
-      System.out.printf("the node on %s used at most %s", host,
-          on(host, "awk '/VmHWM/ { print int($2 / 1024), \"MiB\" }' /proc/$(pgrep -f 'server [r]un.*/c[0-9]')/status || true"));
+      System.out.printf(
+          "the node on %s used at most %s",
+          host,
+          on(
+              host,
+              "awk '/VmHWM/ { print int($2 / 1024), \"MiB\" }' /proc/$(pgrep -f 'server [r]un.*/c[0-9]')/status || true"));
   }
 
   /** Kills each attempt a little later than the last, so that every step is interrupted. */
-  private void killedUntilDone(String host, String command) throws IOException, InterruptedException {
+  private void killedUntilDone(String host, String command)
+      throws IOException, InterruptedException {
     for (double seconds = 1; ; seconds *= 1.3) {
       RealHosts.Answer answer =
-          hosts.run(host, "timeout --foreground -s KILL %.1f backstay %s".formatted(seconds, command));
+          hosts.run(
+              host, "timeout --foreground -s KILL %.1f backstay %s".formatted(seconds, command));
       if (answer.exit() == 137) continue;
       // The last attempt may have been killed after its final step.
-      if (answer.exit() != 0) assertThat(answer.err()).as("%s", answer).contains("the catalog works");
+      if (answer.exit() != 0)
+        assertThat(answer.err()).as("%s", answer).contains("the catalog works");
       return;
     }
   }
@@ -360,7 +423,8 @@ class AnyHostDiesTest {
   private void await(String what, Condition condition) throws IOException, InterruptedException {
     long end = time.nanos() + AWAIT_MAX.toNanos();
     while (!condition.holds()) {
-      if (time.nanos() - end > 0) throw new AssertionError("no sign of %s%n%s".formatted(what, operator("doctor")));
+      if (time.nanos() - end > 0)
+        throw new AssertionError("no sign of %s%n%s".formatted(what, operator("doctor")));
       time.sleep(Duration.ofSeconds(1));
     }
   }

@@ -1,6 +1,5 @@
 package io.backstay.proof;
 
-import io.backstay.twin.Slow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
@@ -8,6 +7,7 @@ import io.backstay.cli.harness.ThreeHosts;
 import io.backstay.host.LocalGroup;
 import io.backstay.model.OperationKind;
 import io.backstay.seam.Time;
+import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
@@ -52,11 +52,11 @@ class LeaderDeathTest {
 
           long pid = hosts.process(hosts.awaitSettled()).pid();
           change(servers, time.nanos());
-          signal("STOP", pid);
+          LiveGroup.signal("STOP", pid);
           try {
             frozen.add(change(servers, time.nanos()));
           } finally {
-            signal("CONT", pid);
+            LiveGroup.signal("CONT", pid);
           }
         }
         print("killed", killed);
@@ -72,8 +72,10 @@ class LeaderDeathTest {
   private long change(Servers servers, long begunNanos) throws Exception {
     String run = "run-" + epochs.size();
     Reply reply =
-        servers.call(Servers.CATALOG,
-            new Command.Reserve("vol0", OperationKind.ADD_VOLUME, run, run, "hash", Optional.empty()));
+        servers.call(
+            Servers.CATALOG,
+            new Command.Reserve(
+                "vol0", OperationKind.ADD_VOLUME, run, run, "hash", Optional.empty()));
     long millis = Duration.ofNanos(time.nanos() - begunNanos).toMillis();
     assertThat(reply).isInstanceOf(Reply.Reserved.class);
     epochs.add(((Reply.Reserved) reply).reservation().epoch());
@@ -81,12 +83,10 @@ class LeaderDeathTest {
     return millis;
   }
 
-  private static void signal(String name, long pid) throws Exception {
-    assertThat(new ProcessBuilder("kill", "-" + name, Long.toString(pid)).start().waitFor()).isZero();
-  }
-
   private static void print(String deaths, List<Long> millis) {
     List<Long> sorted = millis.stream().sorted().toList();
-    System.out.printf("| %s | median %d ms | worst %d ms |%n", deaths, sorted.get(sorted.size() / 2), sorted.getLast());
+    System.out.printf(
+        "| %s | median %d ms | worst %d ms |%n",
+        deaths, sorted.get(sorted.size() / 2), sorted.getLast());
   }
 }

@@ -140,11 +140,11 @@ final class RealHosts implements AutoCloseable {
         .collect(Collectors.joining(" "));
   }
 
-    boolean isUp(String host) throws IOException, InterruptedException {
+  boolean isUp(String host) throws IOException, InterruptedException {
     return call("list").out().lines().anyMatch(line -> line.startsWith(host + " "));
   }
 
-/** The path of a running host's file, as seen from this host. It changes with each boot. */
+  /** The path of a running host's file, as seen from this host. It changes with each boot. */
   Path at(String host, String path) throws IOException {
     Path hosts = Path.of("/var", "tmp", name); // deployment/hosts
     String pid = Files.readString(hosts.resolve(host).resolve("pid")).strip();
@@ -153,20 +153,23 @@ final class RealHosts implements AutoCloseable {
 
   /** Copies a Debian package of the current build to these hosts, as /backstay.deb. */
   void givePackage(String... onHosts) throws IOException, InterruptedException {
-    if (made.isEmpty()) made = Optional.of(makePackage());
+    if (made.isEmpty()) made = Optional.of(makePackage(false));
     for (String host : onHosts) succeed("copy", made.get().toString(), host + ":/backstay.deb");
   }
 
-  private Path makePackage() throws IOException, InterruptedException {
+  /** Includes the caches for a fast start in the package. That pays off after about 30 commands. */
+  void trainPackage() throws IOException, InterruptedException {
+    made = Optional.of(makePackage(true));
+  }
+
+  private Path makePackage(boolean isTrained) throws IOException, InterruptedException {
     Path out = Files.createTempFile(scratch, "package", "");
     ProcessBuilder builder =
         new ProcessBuilder(launcher.toString(), "package")
             .redirectOutput(out.toFile())
             .redirectError(ProcessBuilder.Redirect.INHERIT);
     builder.environment().put("BACKSTAY_NO_BUILD", "1");
-    builder
-        .environment()
-        .put("BACKSTAY_NO_TRAINING", "1"); // creating caches takes longer than the rest
+    builder.environment().put("BACKSTAY_NO_TRAINING", isTrained ? "" : "1");
     if (builder.start().waitFor() != 0) throw new AssertionError("no package was made");
     return Path.of(Files.readString(out).strip());
   }

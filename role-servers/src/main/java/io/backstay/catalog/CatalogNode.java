@@ -1,12 +1,12 @@
 package io.backstay.catalog;
 
-import io.backstay.model.Role;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.NodeList;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Directory;
@@ -85,9 +85,9 @@ public final class CatalogNode implements RoleService {
   private Optional<String> loggedLeader = Optional.empty();
 
   /** The commit index at the previous call of {@link #nudge}. */
- private long nudgedAt;
+  private long nudgedAt;
 
-private sealed interface Mode {
+  private sealed interface Mode {
     record Single() implements Mode {}
 
     record Member(RaftStore store) implements Mode {}
@@ -128,7 +128,8 @@ private sealed interface Mode {
       mode = new Mode.Single();
     }
     repeat("look after the node", LOOK_EVERY, this::look);
-    repeat("choose the voters", LOOK_EVERY, this::chooseMembers); repeat("help a follower to catch up", REOPEN_EVERY, this::nudge);
+    repeat("choose the voters", LOOK_EVERY, this::chooseMembers);
+    repeat("help a follower to catch up", REOPEN_EVERY, this::nudge);
     TemporalWatch temporal = new TemporalWatch(peers, time);
     repeat("watch Temporal", WATCH_EVERY, () -> watch(temporal));
   }
@@ -253,10 +254,11 @@ private sealed interface Mode {
   }
 
   /** A leader that has just removed itself also sees one voter, but that is another node. */
-private boolean isAlone(RaftStore store) {
+  private boolean isAlone(RaftStore store) {
     return store.isLeader()
         && store.isStable()
-        && store.members().voters().equals(Set.of(store.identity().id())) && store.members().standbys().isEmpty()
+        && store.members().voters().equals(Set.of(store.identity().id()))
+        && store.members().standbys().isEmpty()
         && !store.newest().orElseThrow().membership().isReplicated();
   }
 
@@ -389,11 +391,13 @@ private boolean isAlone(RaftStore store) {
     nudgedAt = leading.map(RaftStore::commitIndex).orElse(0L);
     if (leading.isEmpty() || before != nudgedAt) return;
     if (peers.answering().values().stream()
-        .anyMatch(facts -> facts.id().isPresent() && leading.get().knows(facts.name()) && facts.lastIndex() < before))
-      leading.get().commitNothing();
+        .anyMatch(facts ->
+            facts.id().isPresent()
+                && leading.get().knows(facts.name())
+                && facts.lastIndex() < before)) leading.get().commitNothing();
   }
 
-private void watch(TemporalWatch temporal)
+  private void watch(TemporalWatch temporal)
       throws IOException, RefusedException, InterruptedException {
     Optional<RaftStore> leading = raft().filter(RaftStore::isLeader);
     if (leading.isEmpty()) return;
@@ -471,7 +475,8 @@ private void watch(TemporalWatch temporal)
         store.map(RaftStore::commitIndex).orElse(revision),
         now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftStore::leader),
         List.copyOf(members.voters()),
-        List.copyOf(members.standbys()), store.filter(one -> !one.isStable()).isPresent(),
+        List.copyOf(members.standbys()),
+        store.filter(one -> !one.isStable()).isPresent(),
         peers.seen(),
         state.flatMap(one -> one.nodes().signed()),
         time.now(),

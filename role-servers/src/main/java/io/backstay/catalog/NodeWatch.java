@@ -37,7 +37,8 @@ final class NodeWatch {
   private final Map<String, Instant> behindSince = new ConcurrentHashMap<>();
   private final Set<String> asking = ConcurrentHashMap.newKeySet();
   private final Map<String, Semaphore> unanswered = new ConcurrentHashMap<>();
-  private final long begunNanos; private volatile long askedNanos;
+  private final long begunNanos;
+  private volatile long askedNanos;
 
   /**
    * @param offset how far the node's clock is ahead of ours
@@ -48,7 +49,8 @@ final class NodeWatch {
     this.self = self;
     this.site = site;
     this.time = time;
-    this.begunNanos = time.nanos(); this.askedNanos = begunNanos;
+    this.begunNanos = time.nanos();
+    this.askedNanos = begunNanos;
   }
 
   Reply ask(String server, Command command, Duration limit)
@@ -67,7 +69,8 @@ final class NodeWatch {
   /** Asks a node now; empty if it does not answer. */
   Optional<NodeFacts> describe(String node) {
     try {
-      long sentNanos = time.nanos(); if (!(ask(node, new Command.DescribeNode(false), FRESH) instanceof NodeFacts facts))
+      long sentNanos = time.nanos();
+      if (!(ask(node, new Command.DescribeNode(false), FRESH) instanceof NodeFacts facts))
         return Optional.empty();
       if (!facts.id().map(NodeFacts::nameOf).orElse(node).equals(node)) return Optional.empty();
       // An answer that was delayed, for example while this host was frozen, is not fresh.
@@ -151,7 +154,7 @@ final class NodeWatch {
         time.nanos() - Optional.ofNullable(heard.get(node)).map(Heard::nanos).orElse(begunNanos));
   }
 
-    /** Notes that another node has reached this one. */
+  /** Notes that another node has reached this one. */
   void noteAsked() {
     askedNanos = time.nanos();
   }
@@ -161,7 +164,7 @@ final class NodeWatch {
     return time.nanos() - askedNanos > FRESH.toNanos() && !answering().isEmpty();
   }
 
-boolean isOwnClockWrong() {
+  boolean isOwnClockWrong() {
     return isClockWrong(self);
   }
 

@@ -248,7 +248,8 @@ public final class RaftFiles {
       for (LogSegmentPath segment :
           list(group.resolve("current")).stream()
               .map(LogSegmentPath::matchLogSegment)
-              .filter(Objects::nonNull).sorted(Comparator.comparing(LogSegmentPath::getStartEnd))
+              .filter(Objects::nonNull)
+              .sorted(Comparator.comparing(LogSegmentPath::getStartEnd))
               .toList())
         LogSegment.readSegmentFile(
             segment.getPath().toFile(),

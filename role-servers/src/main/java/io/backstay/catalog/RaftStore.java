@@ -264,7 +264,7 @@ final class RaftStore implements CatalogStore {
     }
   }
 
-/** Returns whether the entry was committed and applied. A skipped one is decided again. */
+  /** Returns whether the entry was committed and applied. A skipped one is decided again. */
   private boolean commit(RaftEntry entry) throws InterruptedException {
     RaftClientRequest request =
         RaftClientRequest.newBuilder()

@@ -107,7 +107,7 @@ record RunRegister(List<OpenRun> open, SortedMap<String, Instant> began) {
             state, List.of(new CatalogChange.RunForgotten(originalRunId)), new Reply.Done());
   }
 
-  /** A catalog that began from a copy makes up no round that was due before then. */
+  /** After a recovery, rounds that were due before it are not made up. */
   static Reply.Schedules schedules(CatalogState state) {
     Map<String, Instant> times = new TreeMap<>(state.runs().began);
     if (!state.loss().equals(CatalogState.Loss.NONE))

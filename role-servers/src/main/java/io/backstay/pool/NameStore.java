@@ -93,7 +93,9 @@ final class NameStore {
     return call.succeeded() ? Optional.of(bytes.get()) : Optional.empty();
   }
 
-  /** Visits the journal's entries up to the first damaged record, and returns that record's offset. */
+  /**
+   * Visits the journal's entries up to the first damaged record, and returns that record's offset.
+   */
   private int walk(byte[] bytes, Consumer<Map.Entry<String, byte[]>> visitor) {
     for (int at = 0; ; ) {
       ByteBuffer rest = ByteBuffer.wrap(bytes).slice(at, bytes.length - at);

@@ -47,11 +47,18 @@ final class CatalogLeader {
 
   private static final Duration SEARCH_MAX = Duration.ofSeconds(10);
 
+  /**
+   * A recovery begins on the first host. A compromised leader would never refer anyone to it, so it
+   * is asked first this often (rule C17).
+   */
+  private static final Duration ASK_FIRST_EVERY = Duration.ofSeconds(30);
+
   private final GroupDialer dialer;
   private final LinePool lines;
   private final Supplier<Membership> group;
   private final Time time;
   private volatile String current;
+  private volatile long firstAskedNanos;
 
   /** The name of the single node that last answered. */
   private volatile Optional<String> name = Optional.empty();
@@ -70,6 +77,7 @@ final class CatalogLeader {
     this.lines = lines;
     this.group = group;
     this.time = time;
+    this.firstAskedNanos = time.nanos();
   }
 
   /** The address at which the catalog last answered. */
@@ -93,12 +101,12 @@ final class CatalogLeader {
       throws RefusedException, UnreachableException, InterruptedException {
     Membership known = group.get();
     List<String> nodes = known.nodes().stream().map(ServerRecord::address).toList();
-    if (known.isReplicated()) return new Search(command, limit, nodes).run();
+    if (known.isReplicated()) return new Search(command, limit, known, nodes).run();
     Reply reply =
         lines.ask("the catalog at " + current, () -> named(openAny(known)), command, limit);
     // The copy may predate the other nodes.
     return reply instanceof Reply.NotLeader hint
-        ? new Search(command, limit, hint.nodes()).run()
+        ? new Search(command, limit, known, hint.nodes()).run()
         : reply;
   }
 
@@ -112,7 +120,7 @@ final class CatalogLeader {
     try {
       return dialer.openCatalog(current);
     } catch (UnreachableException unreachable) {
-      for (String other : others(known)) {
+      for (String other : others(known, current)) {
         try {
           Channel channel = dialer.openCatalog(other);
           LOG.warn("the catalog is now at {} instead of {}", other, current);
@@ -126,9 +134,9 @@ final class CatalogLeader {
     }
   }
 
-  /** Alternative addresses: the nodes, and the same port on all other hosts. */
-  private List<String> others(Membership known) {
-    String port = current.substring(current.lastIndexOf(':'));
+  /** Alternatives to an address: the nodes, and the same port on all other hosts. */
+  private List<String> others(Membership known, String address) {
+    String port = address.substring(address.lastIndexOf(':'));
     Stream<String> hosts =
         Stream.concat(
             caller.stream(),
@@ -137,7 +145,7 @@ final class CatalogLeader {
     return Stream.concat(
             known.nodes().stream().map(ServerRecord::address), hosts.map(host -> host + port))
         .distinct()
-        .filter(other -> !ServerRecord.hostOf(other).equals(ServerRecord.hostOf(current)))
+        .filter(other -> !ServerRecord.hostOf(other).equals(ServerRecord.hostOf(address)))
         .toList();
   }
 
@@ -183,14 +191,20 @@ final class CatalogLeader {
   private final class Search {
     private final Command command;
     private final Duration limit;
+    private final Membership known;
     private final Set<String> addresses = new LinkedHashSet<>();
     private final Map<String, Attempt> attempts = new LinkedHashMap<>();
     private final Gate answered = time.gate();
     private final long begunNanos = time.nanos();
 
-    Search(Command command, Duration limit, List<String> nodes) {
+    Search(Command command, Duration limit, Membership known, List<String> nodes) {
       this.command = command;
       this.limit = limit;
+      this.known = known;
+      if (command instanceof Command.ReadCatalog && isOlder(firstAskedNanos, ASK_FIRST_EVERY)) {
+        firstAskedNanos = begunNanos;
+        known.first().ifPresent(first -> addresses.add(first.address()));
+      }
       // An address that is no longer a node's must not delay every request.
       if (nodes.contains(current) || nodes.isEmpty()) addresses.add(current);
       addresses.addAll(nodes);
@@ -205,10 +219,17 @@ final class CatalogLeader {
           return reply.get();
         }
         hints().forEach(hint -> addresses.addAll(hint.nodes()));
+        if (hints().isEmpty() && attempts.keySet().containsAll(addresses)) addSuccessors();
         if (isOlder(begunNanos, SEARCH_MAX) || isHopeless()) return giveUp();
         due().forEach(this::begin);
         answered.await(AGAIN_AFTER);
       }
+    }
+
+    /** If all nodes are lost, another host takes over on the first node's port (rule N8). */
+    private void addSuccessors() {
+      addresses.add(current);
+      known.first().ifPresent(first -> addresses.addAll(others(known, first.address())));
     }
 
     /** A node in another history may be one that was lost and has returned (rule C15). */

@@ -317,10 +317,13 @@ class CatalogNodeTest {
       List<String> others = nodes.besides(leader);
       others.forEach(other -> nodes.cut(other, leader));
 
-      nodes.await("another leader", () -> others.stream().anyMatch(other -> nodes.facts(other).state() == NodeFacts.State.LEADER));
+      nodes.await(
+          "another leader",
+          () ->
+              others.stream()
+                  .anyMatch(other -> nodes.facts(other).state() == NodeFacts.State.LEADER));
     }
   }
-
 
   /** Each term begins another log segment. */
   @Test
@@ -338,5 +341,4 @@ class CatalogNodeTest {
       assertThat(nodes.records().servers()).map(ServerRecord::name).contains("a1", "a2", "a3");
     }
   }
-
 }

@@ -1,7 +1,5 @@
 package io.backstay.catalog;
 
-import io.backstay.twin.Brief;
-import io.backstay.wire.CatalogProof;
 import static io.backstay.catalog.Catalogs.*;
 import static io.backstay.model.OperationKind.*;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -16,7 +14,9 @@ import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Time;
+import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -113,10 +113,13 @@ class CatalogServiceTest {
   void aRolledBackCatalogChangesNothingRuleJ5() throws Exception {
     catalog.start();
     CatalogMark own = catalog.catalogMark().orElseThrow();
-    tell("a1", new CatalogMark(own.history().fork(0, new Random(1)), 1L << 40)); reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
+    tell("a1", new CatalogMark(own.history().fork(0, new Random(1)), 1L << 40));
+    reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
     tell("a0", new CatalogMark(own.history(), 99));
-    assertThat(Catalogs.refusal(ask(reserve("vol1", ADD_VOLUME, "r2")))).isEqualTo(RefusalCode.OTHER_HISTORY);
-tell("a0", own); reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
+    assertThat(Catalogs.refusal(ask(reserve("vol1", ADD_VOLUME, "r2"))))
+        .isEqualTo(RefusalCode.OTHER_HISTORY);
+    tell("a0", own);
+    reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
   }
 
   /** Rule U9: otherwise, any member could stop the catalog. */
@@ -130,13 +133,16 @@ tell("a0", own); reserved(ask(reserve("vol1", ADD_VOLUME, "r2")));
         (Reply.CatalogRecords)
             catalog.answer(proxy, new Command.ReadCatalog(Optional.of(later), Optional.empty()));
     catalog.answer(proxy, new Command.ReadCatalog(Optional.of(later), records.proof()));
-    assertThat(records.proof()).isPresent(); reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
+    assertThat(records.proof()).isPresent();
+    reserved(ask(reserve("vol0", ADD_VOLUME, "r1")));
     assertThat(catalog.catalogMark().orElseThrow().revision()).isLessThan(100);
   }
 
   private void tell(String archive, CatalogMark known) throws Exception {
-    CatalogProof proof = CatalogProof.of(Brief.catalogRecords(known, "g", List.of(), List.of(), List.of()));
-    catalog.answer(new Peer("g", archive, Role.ARCHIVE),
+    CatalogProof proof =
+        CatalogProof.of(Brief.catalogRecords(known, "g", List.of(), List.of(), List.of()));
+    catalog.answer(
+        new Peer("g", archive, Role.ARCHIVE),
         new Command.ReadCatalog(Optional.of(known), Optional.of(UNSIGNED.sign(Cbor.write(proof)))));
   }
 

@@ -142,7 +142,8 @@ final class Nodes implements AutoCloseable {
                 .filter(leader ->
                     voters == 1
                         ? leader.id().isEmpty()
-                        : !leader.isChanging() && leader.voters().size() == voters
+                        : !leader.isChanging()
+                            && leader.voters().size() == voters
                             && Stream.concat(leader.voters().stream(), leader.standbys().stream())
                                 .map(NodeFacts::nameOf)
                                 .sorted()

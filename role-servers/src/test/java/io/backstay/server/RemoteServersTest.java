@@ -1,6 +1,5 @@
 package io.backstay.server;
 
-import io.backstay.wire.CatalogProof;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -24,6 +23,7 @@ import io.backstay.twin.ManualTime;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.MemoryNetwork;
 import io.backstay.twin.MemoryWire;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
@@ -129,7 +129,12 @@ class RemoteServersTest {
     public Reply answer(Peer peer, Command command) throws InterruptedException {
       asked.incrementAndGet();
       return switch (command) {
-        case Command.ReadCatalog read when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> { shortened.incrementAndGet(); yield new Reply.SameVolumes(proven().withVolumes(List.of(), List.of())); } case Command.ReadCatalog read -> proven();
+        case Command.ReadCatalog read
+            when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> {
+          shortened.incrementAndGet();
+          yield new Reply.SameVolumes(proven().withVolumes(List.of(), List.of()));
+        }
+        case Command.ReadCatalog read -> proven();
 
         case Command.ListVolumes hangs -> {
           never.await();
@@ -243,7 +248,8 @@ class RemoteServersTest {
 
     assertThat(servers.catalog().server("a0").orElseThrow().address()).isEqualTo("a0:2");
     assertThat(catalog.shortened).hasValue(1);
-    assertThat(CatalogProof.of(CatalogCopy.load(copies).orElseThrow().records())).isEqualTo(CatalogProof.of(records));
+    assertThat(CatalogProof.of(CatalogCopy.load(copies).orElseThrow().records()))
+        .isEqualTo(CatalogProof.of(records));
 
     records = records(9, "a0:2", List.of());
     assertThat(servers.catalog().volumes()).isEmpty();
@@ -439,7 +445,7 @@ class RemoteServersTest {
     return records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))));
   }
 
-private RemoteServers servers() throws IOException {
+  private RemoteServers servers() throws IOException {
     return servers(new GroupAuthority(ca.authority(), "s0", "n0", time));
   }
 

@@ -1,11 +1,9 @@
 package io.backstay.server;
 
-import io.backstay.wire.CatalogProof;
-import io.backstay.wire.Cbor;
-import io.backstay.authority.Signer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.authority.Signer;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.RefusalCode;
@@ -17,6 +15,8 @@ import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Time;
 import io.backstay.twin.Brief;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -43,7 +43,8 @@ class ServerProcessTest {
   private final HttpClient http = HttpClient.newHttpClient();
   private final CountDownLatch mayStart = new CountDownLatch(1);
   private final CompletableFuture<Void> stoppedRole = new CompletableFuture<>();
-  private CertificateAuthority ca; private Signer signer;
+  private CertificateAuthority ca;
+  private Signer signer;
   private ServerProcess catalog;
 
   /** A catalog whose only record is its own. */
@@ -59,8 +60,13 @@ class ServerProcessTest {
         throw new RefusedException(RefusalCode.UNSUPPORTED, "only that");
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
-      Reply.CatalogRecords records = Brief.catalogRecords(
-          new CatalogMark(new History("0000000a", List.of()), 1), "home", List.of(self), List.of(), List.of());
+      Reply.CatalogRecords records =
+          Brief.catalogRecords(
+              new CatalogMark(new History("0000000a", List.of()), 1),
+              "home",
+              List.of(self),
+              List.of(),
+              List.of());
       return records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))));
     }
 

@@ -26,10 +26,12 @@ public record OpenRun(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> schedule,
     boolean cancelled) {
 
-  /** The memo field in Temporal that holds the original run id of a restarted run, as a JSON string. */
+  /**
+   * The memo field in Temporal that holds the original run id of a restarted run, as a JSON string.
+   */
   public static final String MEMO_ORIGINAL_RUN = "original-run";
 
-/** Maximum size of a run in CBOR. */
+  /** Maximum size of a run in CBOR. */
   public static final int BYTES_MAX = 192 * 1024;
 
   /**

@@ -24,8 +24,8 @@ import java.util.random.RandomGenerator;
  * @param leader name of the leader, as far as it knows
  * @param voters Raft ids
  * @param standbys Raft ids of the nodes that follow the log without voting
-  * @param isChanging whether a change of these members is not committed yet
-* @param peers what it knows about the other nodes
+ * @param isChanging whether a change of these members is not committed yet
+ * @param peers what it knows about the other nodes
  * @param nodes the newest {@link io.backstay.model.NodeList} that it knows
  * @param trouble why it takes no part
  * @param details present only if requested
@@ -40,7 +40,9 @@ public record NodeFacts(
     long commitIndex,
     Optional<String> leader,
     List<String> voters,
-    List<String> standbys, boolean isChanging, List<Seen> peers,
+    List<String> standbys,
+    boolean isChanging,
+    List<Seen> peers,
     Optional<Signed> nodes,
     Instant clock,
     Optional<String> trouble,

@@ -1,11 +1,11 @@
 package io.backstay.policy;
 
-import io.backstay.wire.Cbor;
-import java.io.IOException;
 import io.backstay.model.OpenRun;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;

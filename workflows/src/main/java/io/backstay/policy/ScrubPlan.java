@@ -82,7 +82,9 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
     return new ScrubPlan(head, volume, weighed, checkedPools);
   }
 
-  /** Bytes that checking this archive's pool reads: the size of its copies, or 0 if it has no pool. */
+  /**
+   * Bytes that checking this archive's pool reads: the size of its copies, or 0 if it has no pool.
+   */
   public long poolBytes(String archive) {
     if (!pools.contains(archive)) return 0;
     return copies.stream()

@@ -27,7 +27,6 @@ import io.temporal.api.common.v1.Payloads;
 import io.temporal.api.common.v1.WorkflowType;
 import io.temporal.api.sdk.v1.UserMetadata;
 import io.temporal.api.taskqueue.v1.TaskQueue;
-import io.temporal.api.workflow.v1.WorkflowExecutionInfo;
 import io.temporal.api.workflowservice.v1.RequestCancelWorkflowExecutionRequest;
 import io.temporal.api.workflowservice.v1.StartWorkflowExecutionRequest;
 import io.temporal.serviceclient.WorkflowServiceStubs;
@@ -107,9 +106,31 @@ final class OpenRuns {
 
   /** Records all open runs. Needed after a time in which the catalog was unreachable. */
   void recordAll() throws RefusedException, IOException, InterruptedException {
-    for (WorkflowExecutionInfo run : new RunRows(temporal, namespace, time).open())
-      if (!run.hasParentExecution() || run.getMemo().containsFields(Attributes.MEMO_INDEPENDENT))
-        record(Runs.key(run.getExecution()), Optional.empty());
+    forEach(
+        new RunRows(temporal, namespace, time).open(),
+        run -> {
+          if (!run.hasParentExecution()
+              || run.getMemo().containsFields(Attributes.MEMO_INDEPENDENT))
+            record(Runs.key(run.getExecution()), Optional.empty());
+        });
+  }
+
+  private interface Step<T> {
+    void take(T run) throws RefusedException, IOException, InterruptedException;
+  }
+
+  /** A refusal is thrown only at the end, so that one run does not hold up the others. */
+  private static <T> void forEach(Iterable<T> runs, Step<T> step)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<RefusedException> refused = Optional.empty();
+    for (T run : runs) {
+      try {
+        step.take(run);
+      } catch (RefusedException e) {
+        refused = Optional.of(e);
+      }
+    }
+    if (refused.isPresent()) throw refused.get();
   }
 
   List<OpenRun> list() throws RefusedException, IOException, InterruptedException {
@@ -122,16 +143,25 @@ final class OpenRuns {
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
   void reconcile() throws RefusedException, IOException, InterruptedException {
-    for (OpenRun run : list()) {
-      Optional<LatestRun> latest = LatestRun.find(temporal, namespace, run.workflowId(), "");
-      Optional<LatestRun> same =
-          latest.filter(one -> one.originalRunId().equals(run.originalRunId()));
-      if (same.filter(LatestRun::open).isPresent()) shareCancellation(run, same.get());
-      else if (same.isPresent()) finish(run, same.get());
-      else if (latest.filter(other -> isSuccessor(other, run)).isPresent()) forget(run);
-      else if (run.cancelled()) abandon(run);
-      else restart(run);
-    }
+    forEach(list(), this::reconcile);
+  }
+
+  private void reconcile(OpenRun run) throws RefusedException, IOException, InterruptedException {
+    Optional<LatestRun> latest = LatestRun.find(temporal, namespace, run.workflowId(), "");
+    Optional<LatestRun> same =
+        latest.filter(one -> one.originalRunId().equals(run.originalRunId()));
+    if (same.filter(LatestRun::open).isPresent()) shareCancellation(run, same.get());
+    else if (same.isPresent()) finish(run, same.get());
+    else if (latest.filter(other -> isSuccessor(other, run)).isPresent()) forget(run);
+    else if (run.cancelled()) abandon(run);
+    // The run may have been cancelled while the earlier ones were being started.
+    else if (isWanted(run.originalRunId())) restart(run);
+  }
+
+  private boolean isWanted(String originalRunId)
+      throws RefusedException, IOException, InterruptedException {
+    return list().stream()
+        .anyMatch(run -> run.originalRunId().equals(originalRunId) && !run.cancelled());
   }
 
   /** An earlier run with the same id appears if Temporal's database was restored from a backup. */
@@ -156,7 +186,7 @@ final class OpenRuns {
                   .build());
   }
 
-  /** A restarted run skips the steps that are done, and so may not release their reservation. */
+  /** Releases leftover reservations, because a restarted run may skip the step that does so. */
   private void finish(OpenRun run, LatestRun ended)
       throws RefusedException, IOException, InterruptedException {
     if (ended.began().getMemo().containsFields(OpenRun.MEMO_ORIGINAL_RUN))
@@ -174,7 +204,7 @@ final class OpenRuns {
     servers.tell(Servers.CATALOG, new Command.ForgetRun(run.originalRunId()));
   }
 
-  /** Does the cleanup that a cancelled run would have done. Unreachable servers park their work. */
+  /** Cleans up after a cancelled run. Unreachable servers are skipped. */
   private void abandon(OpenRun run) throws RefusedException, IOException, InterruptedException {
     CatalogView view = servers.catalog();
     List<String> names =
@@ -266,8 +296,7 @@ final class OpenRuns {
       // The run may have been started again since Temporal was asked.
       if (latest.isPresent())
         return latest.get().open() && latest.get().originalRunId().equals(originalRunId);
-      return list().stream()
-          .anyMatch(run -> run.originalRunId().equals(originalRunId) && !run.cancelled());
+      return isWanted(originalRunId);
     } catch (RefusedException | IOException | StatusRuntimeException e) {
       return true;
     } catch (InterruptedException e) {

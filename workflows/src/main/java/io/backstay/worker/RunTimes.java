@@ -14,6 +14,8 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalTime;
 import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -84,25 +86,48 @@ final class RunTimes {
         : SPREAD_MAX; // The next run comes soon.
   }
 
+  /** A period in which Temporal starts the rounds that were due. */
+  record Period(Instant from, Instant to) {}
+
   /**
-   * The start of the period, ending now, in which an empty Temporal server must make up a round
-   * (rule C2). The period is at most one interval long, so one round replaces all that were missed.
+   * The period in which an empty Temporal server must make up a round (rule C2). It is at most one
+   * interval long, so one round replaces all that were missed.
    *
    * @param began when the schedule last started a round
    * @return empty if nothing can have been missed
    */
-  static Optional<Instant> missedFrom(
-      ScheduleRecord schedule, Optional<Instant> began, Instant now) {
+  static Optional<Period> missed(ScheduleRecord schedule, Optional<Instant> began, Instant now) {
     When when = schedule.when();
     // Another Temporal server would have started the same round at another moment of the spread.
+    Instant covered = began.orElse(Instant.EPOCH).plus(spread(when));
+    boolean isNew = now.isBefore(schedule.since().plus(spread(when)));
+    if (schedule.paused() || isNew || !covered.isBefore(now)) return Optional.empty();
+
+    // A new schedule skips a round that is already due, even if the spread has delayed its start.
+    Instant to = Collections.max(List.of(now, lastDue(when, now).plus(spread(when))));
+    boolean isOpen =
+        when instanceof When.Every(_, Optional<DailyWindow> window)
+            && window.filter(one -> one.contains(LocalTime.ofInstant(now, one.zone()))).isPresent();
     Instant from =
         Collections.max(
             List.of(
-                began.orElse(Instant.EPOCH).plus(spread(when)),
-                schedule.since().plus(spread(when)),
-                now.minus(when.interval()),
-                now.minus(madeUpFor(when))));
-    return Optional.of(from).filter(_ -> !schedule.paused() && from.isBefore(now));
+                covered,
+                schedule.since(),
+                to.minus(when.interval()),
+                now.minus(isOpen ? MADE_UP_FOR : madeUpFor(when))));
+    return Optional.of(new Period(from, to));
+  }
+
+  /** The latest time, up to now, at which a round was due. Ignores the window and the spread. */
+  private static Instant lastDue(When when, Instant now) {
+    return switch (when) {
+      case When.Every(Duration interval, _) ->
+          now.minusMillis(now.toEpochMilli() % interval.toMillis()).truncatedTo(ChronoUnit.MILLIS);
+      case When.Daily(LocalTime at, ZoneId zone, _) -> {
+        ZonedDateTime today = now.atZone(zone).with(at);
+        yield (today.toInstant().isAfter(now) ? today.minusDays(1) : today).toInstant();
+      }
+    };
   }
 
   private static List<StructuredCalendarSpec> outside(DailyWindow window) {

@@ -71,7 +71,7 @@ public final class Schedules {
       throws RefusedException, IOException, InterruptedException {
     Optional<DescribeScheduleResponse> found = temporal.find(record.name());
     if (found.isEmpty()) {
-      temporal.create(record, RunTimes.missedFrom(record, began, time.now()));
+      temporal.create(record, RunTimes.missed(record, began, time.now()));
       LOG.info("schedule {} was added to Temporal", record.name());
       return;
     }

@@ -120,12 +120,12 @@ public final class TemporalSchedules {
   }
 
   /**
-   * @param missedFrom a round that was due between this time and now is started at once
+   * @param missed a round that was due in this period is started at once
    */
-  void create(ScheduleRecord record, Optional<Instant> missedFrom)
+  void create(ScheduleRecord record, Optional<RunTimes.Period> missed)
       throws RefusedException, UnreachableException {
     SchedulePatch.Builder first = SchedulePatch.newBuilder();
-    missedFrom.ifPresent(from -> first.addBackfillRequest(backfill(from, time.now())));
+    missed.ifPresent(period -> first.addBackfillRequest(backfill(period.from(), period.to())));
     CreateScheduleRequest wanted =
         CreateScheduleRequest.newBuilder()
             .setNamespace(namespace.name())

@@ -58,7 +58,9 @@ public interface NewCopy extends Run {
   @WorkflowMethod(name = "NewCopy")
   Result run(Input input);
 
-  /** Records which archive replaces the lost one, then fills it by replication or synchronization. */
+  /**
+   * Records which archive replaces the lost one, then fills it by replication or synchronization.
+   */
   final class Workflow extends StepwiseRun implements NewCopy {
     public Workflow() {
       super(OperationKind.REPLICATE);

@@ -1,6 +1,5 @@
 package io.backstay.workflow;
 
-import io.backstay.model.RefusedException;
 import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
@@ -17,6 +16,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;

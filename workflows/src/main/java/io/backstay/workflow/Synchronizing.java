@@ -19,7 +19,10 @@ record Synchronizing(RunSteps steps, Synchronize.Input input, String from) {
         plan.volume(), plan.archive(), false, plan.record().version(), null, 0);
   }
 
-  /** Copies the existing points, makes the archive a target of new diffs, and closes the gap between the two with a snapshot. */
+  /**
+   * Copies the existing points, makes the archive a target of new diffs, and closes the gap between
+   * the two with a snapshot.
+   */
   Synchronize.Result start() {
     var copy = new Replicate.Input(input.volume(), input.archive(), from, input.rateLimit(), null);
     Replicating replicating = new Replicating(steps, copy);

@@ -22,41 +22,45 @@ class RunTimesTest {
     return new ScheduleRecord("s", 1, "*", "FullBackup", Map.of(), when, false, since);
   }
 
+  private static Optional<Instant> missedFrom(
+      ScheduleRecord schedule, Optional<Instant> began, Instant now) {
+    return RunTimes.missed(schedule, began, now).map(RunTimes.Period::from);
+  }
+
   private static Instant at(String time) {
     return Instant.parse("2026-12-22T" + time + "Z");
   }
 
   @Test
   void thePeriodBeginsAfterTheSpreadOfTheLastRound() {
-    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:40:00")))
+    assertThat(missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:40:00")))
         .contains(at("12:00:35"));
   }
 
   @Test
   void aRoundThatHasJustStartedIsNotMadeUp() {
-    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:00:20"))).isEmpty();
+    assertThat(missedFrom(HOURLY, Optional.of(at("12:00:05")), at("12:00:20"))).isEmpty();
   }
 
   @Test
   void thePeriodIsNeverLongerThanOneInterval() {
-    assertThat(RunTimes.missedFrom(HOURLY, Optional.of(at("03:00:05")), at("12:40:00")))
+    assertThat(missedFrom(HOURLY, Optional.of(at("03:00:05")), at("12:40:00")))
         .contains(at("11:40:00"));
-    assertThat(RunTimes.missedFrom(HOURLY, Optional.empty(), at("12:40:00")))
-        .contains(at("11:40:00"));
+    assertThat(missedFrom(HOURLY, Optional.empty(), at("12:40:00"))).contains(at("11:40:00"));
   }
 
   @Test
   void aPausedScheduleMissesNothing() {
     ScheduleRecord paused = HOURLY.paused(true, at("10:00:00"));
-    assertThat(RunTimes.missedFrom(paused, Optional.empty(), at("12:40:00"))).isEmpty();
+    assertThat(missedFrom(paused, Optional.empty(), at("12:40:00"))).isEmpty();
   }
 
   @Test
   void roundsBeforeAScheduleWasAddedOrResumedAreNotMissed() {
     ScheduleRecord resumed = HOURLY.paused(false, at("12:10:00"));
     Optional<Instant> began = Optional.of(at("03:00:05"));
-    assertThat(RunTimes.missedFrom(resumed, began, at("12:10:01"))).isEmpty();
-    assertThat(RunTimes.missedFrom(resumed, began, at("12:40:00"))).contains(at("12:10:30"));
+    assertThat(missedFrom(resumed, began, at("12:10:01"))).isEmpty();
+    assertThat(missedFrom(resumed, began, at("12:40:00"))).contains(at("12:10:00"));
   }
 
   @Test
@@ -65,9 +69,27 @@ class RunTimesTest {
     ScheduleRecord nightly =
         schedule(
             new When.Daily(LocalTime.of(2, 0), ZoneOffset.UTC, Optional.of(window)), Instant.EPOCH);
-    assertThat(RunTimes.missedFrom(nightly, Optional.empty(), at("05:59:00")).orElseThrow())
+    assertThat(missedFrom(nightly, Optional.empty(), at("05:59:00")).orElseThrow())
         .isBefore(at("02:00:00"));
-    assertThat(RunTimes.missedFrom(nightly, Optional.empty(), at("06:01:00")).orElseThrow())
+    assertThat(missedFrom(nightly, Optional.empty(), at("06:01:00")).orElseThrow())
         .isAfter(at("02:00:30"));
+  }
+
+  @Test
+  void aRoundThatIsDueButStillDelayedByTheSpreadIsMadeUp() {
+    assertThat(RunTimes.missed(HOURLY, Optional.of(at("03:00:05")), at("12:00:10")))
+        .contains(new RunTimes.Period(at("11:00:30"), at("12:00:30")));
+    ScheduleRecord noon = schedule(new When.Daily(LocalTime.NOON, ZoneOffset.UTC), at("11:59:35"));
+    assertThat(RunTimes.missed(noon, Optional.empty(), at("12:00:10")))
+        .contains(new RunTimes.Period(at("11:59:35"), at("12:00:30")));
+  }
+
+  @Test
+  void aRoundAtIntervalsIsMadeUpWhileTheWindowIsOpen() {
+    var window = new DailyWindow(LocalTime.of(1, 0), LocalTime.of(5, 30), ZoneOffset.UTC);
+    ScheduleRecord hourly =
+        schedule(new When.Every(Duration.ofHours(1), Optional.of(window)), Instant.EPOCH);
+    assertThat(missedFrom(hourly, Optional.empty(), at("05:20:00"))).contains(at("04:20:00"));
+    assertThat(missedFrom(hourly, Optional.empty(), at("05:40:00"))).contains(at("05:39:30"));
   }
 }

@@ -138,6 +138,18 @@ class ScheduledRunsTest {
     }
   }
 
+  /** Rule C2. The round became due a moment ago, so the spread has not started it yet. */
+  @Test
+  void anEmptyTemporalMakesUpARoundThatHasJustBecomeDue() throws Exception {
+    // Rounds are due at multiples of the interval since 1970.
+    long due = Instant.now().getEpochSecond() / 2 * 2;
+    schedule("just", new When.Every(Duration.ofSeconds(due / 2)), Instant.ofEpochSecond(due - 60));
+
+    group.until(() -> told("just").getNumActions() > 0);
+    assertThat(told("just").getRecentActions().getFirst().getScheduledAt())
+        .isBetween(Instant.ofEpochSecond(due), Instant.ofEpochSecond(due + 30));
+  }
+
   /** Rule G7. The first round never ends, because it waits for s1. */
   @Test
   void aWaitingVolumeDoesNotStopItsSchedule() throws Exception {

@@ -267,15 +267,19 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       CatalogRecovery recovery = new CatalogRecovery(shell.localGroup(), shell.time(), shell::note);
-      CatalogRecovery.Plan plan =
-          recovery.plan(new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export));
+      var request = new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export);
+      CatalogRecovery.Plan plan = recovery.plan(request);
       if (dryRun) {
-        print(new Recovered(plan, false, List.of()), _ -> CatalogText.plan(plan));
+        print(new Recovered(plan, false, List.of()), shown -> CatalogText.plan(shown.plan()));
         return 0;
       }
       shell.output().say(CatalogText.plan(plan));
-      if (!yes)
+      if (!yes) {
         new Confirmation(shell).ask("catalog", "any changes to the catalog that this state lacks");
+        // A leader may have been elected, or may have committed changes, while the question was
+        // open.
+        plan = recovery.plan(request);
+      }
       print(
           new Recovered(plan, true, recovery.run(plan)),
           done ->

@@ -41,7 +41,7 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
 
   /** Read-only subcommands, as in "volume list". */
   private static final Set<String> ASKING =
-      Set.of("list", "status", "show", "plan", "wait", "report", "check", "inspect");
+      Set.of("list", "status", "show", "plan", "wait", "report", "check", "inspect", "send");
 
   private static final Set<String> HARMLESS_OPTIONS =
       Set.of("-h", "--help", "-V", "--version", "--dry-run", "--list");
@@ -87,7 +87,9 @@ public record TypedCommand(Shell shell, String line, List<String> arguments) {
       if (group.isOfOperator()) local.client(group).servers().log(given);
       else {
         new CommandLog(shell.layout()).add(given);
-        if (group.isOfFirstHost() && group.ownNode().isPresent() && new LostCatalog(shell.layout(), group).usesRaft()
+        if (group.isOfFirstHost()
+            && group.ownNode().isPresent()
+            && new LostCatalog(shell.layout(), group).usesRaft()
             && local.processes().lives(group)) local.client(group).servers().logOnNodes(given);
       }
     } catch (IOException | RefusedException e) {

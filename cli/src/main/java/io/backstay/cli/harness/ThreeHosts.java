@@ -1,8 +1,8 @@
 package io.backstay.cli.harness;
 
-import io.backstay.host.supervisor.ProcessIdentity;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.status.SimulatedFailure;
+import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -62,7 +62,6 @@ public final class ThreeHosts {
     first.succeed("kit", "write", kit, "--passphrase-file", passphrase.toString());
   }
 
-  
   private static ScratchGroup join(ScratchGroup first, String name, String address)
       throws RefusedException {
     JsonNode invited =
@@ -96,7 +95,7 @@ public final class ThreeHosts {
     return hosts.stream().filter(one -> one.process(server).isPresent()).findFirst().orElseThrow();
   }
 
-/** Lets the killed servers start again. Does not wait for them. */
+  /** Lets the killed servers start again. Does not wait for them. */
   public void revive() throws IOException {
     for (ScratchGroup host : hosts) host.layout().simulatedFailures().end();
   }

@@ -56,7 +56,7 @@ final class WorkerService implements RoleService {
   /**
    * The Temporal server that this process works for (rule C13).
    *
-   * @param mismatch why it cannot: the group uses another server than this host's files name
+   * @param mismatch set if this host's configuration names a different server than the catalog
    */
   private record Assignment(
       String address, long generation, boolean isHere, Optional<String> mismatch) {}
@@ -116,7 +116,7 @@ final class WorkerService implements RoleService {
             .map(ActiveHost::external)
             .filter(wanted -> !wanted.equals(configured))
             .map(wanted ->
-                "the group has moved to Temporal at %s; on %s, run: backstay temporal move"
+                "the group has moved to Temporal at %s; repeat the same 'backstay temporal move' command on %s"
                     .formatted(wanted.orElse("its active host"), config.node()));
     // This host's files know its own new address before the catalog does.
     String address =

@@ -185,7 +185,7 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       RunClient runs = shell.client().runs();
-      RunClient.Ended cancelled = runs.cancel(id);
+      RunClient.Ended cancelled = runs.cancel(id, shell::note);
       print(
           detach
               ? cancelled

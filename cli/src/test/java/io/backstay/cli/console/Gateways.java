@@ -203,7 +203,8 @@ final class Gateways implements Connection, Servers, AutoCloseable {
       @Override
       public Reply call(String server, Command command) throws IOException, InterruptedException {
         try {
-          if (List.of("c0", CATALOG).contains(server) && !isCatalogDown) return catalog.answer(peer, command);
+          if (List.of("c0", CATALOG).contains(server) && !isCatalogDown)
+            return catalog.answer(peer, command);
           if (gateways.containsKey(server)) return gateways.get(server).answer(peer, command);
           if (others.isPresent()) return others.get().call(server, command);
           throw new UnreachableException(server + " is down", null);
@@ -234,7 +235,8 @@ final class Gateways implements Connection, Servers, AutoCloseable {
 
   private Reply.CatalogRecords records() throws IOException {
     try {
-      return (Reply.CatalogRecords) catalog.answer(OPERATOR, new Command.ReadCatalog()); } catch (RefusedException | InterruptedException e) {
+      return (Reply.CatalogRecords) catalog.answer(OPERATOR, new Command.ReadCatalog());
+    } catch (RefusedException | InterruptedException e) {
       throw new IOException(e);
     }
   }

@@ -3,6 +3,7 @@ package io.backstay.host.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.authority.Signer;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
@@ -18,6 +19,7 @@ import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.twin.Brief;
 import io.backstay.twin.Extra;
+import io.backstay.wire.CatalogProof;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import java.io.IOException;
@@ -202,7 +204,12 @@ class GroupFilesTest {
     CatalogMark mark = new CatalogMark(new History("0000000a", List.of()), revision);
     Reply.CatalogRecords known =
         Brief.catalogRecords(mark, group.group(), servers, records, List.of());
-    new CatalogCopy(Instant.now(), known).store(FileDirectory.at(place));
+    Signer signer =
+        Signer.load(
+            layout.certificates().resolve("c0-signing.key"),
+            layout.certificates().resolve("c0-signing.crt"));
+    new CatalogCopy(Instant.now(), known.provenBy(signer.sign(Cbor.write(CatalogProof.of(known)))))
+        .store(FileDirectory.at(place));
   }
 
   @Test

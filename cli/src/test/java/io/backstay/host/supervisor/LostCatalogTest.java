@@ -3,13 +3,14 @@ package io.backstay.host.supervisor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogService;
+import io.backstay.catalog.RecordSigner;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Setup;
-import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
 import io.backstay.model.RefusedException;
@@ -18,6 +19,8 @@ import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.twin.Brief;
 import io.backstay.twin.Extra;
+import io.backstay.wire.CatalogProof;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -55,7 +58,14 @@ class LostCatalogTest {
     Reply.CatalogRecords records =
         Brief.catalogRecords(
             new CatalogMark(history, revision), group.group(), List.of(), List.of(), List.of());
-    new CatalogCopy(at, records).store(FileDirectory.at(layout.serverDirectory(server)));
+    new CatalogCopy(at, records.provenBy(signer().sign(Cbor.write(CatalogProof.of(records)))))
+        .store(FileDirectory.at(layout.serverDirectory(server)));
+  }
+
+  private Signer signer() throws IOException {
+    return Signer.load(
+        layout.certificates().resolve("c0-signing.key"),
+        layout.certificates().resolve("c0-signing.crt"));
   }
 
   /** See rule J5. A server that returns from a rehearsal has the highest revision. */
@@ -72,11 +82,20 @@ class LostCatalogTest {
   }
 
   private CatalogMark started() throws Exception {
+    Signer signer = signer();
     CatalogService catalog =
         new CatalogService(
             group.group(),
             FileDirectory.at(kept),
-            content -> new Signed(Bytes.of(content), Bytes.of(content), Bytes.of(content)),
+            new RecordSigner() {
+              @Override
+              public Signed sign(byte[] content) {
+                return signer.sign(content);
+              }
+
+              @Override
+              public void verifyCatalog(Reply.CatalogRecords records) {}
+            },
             Time.system(),
             new SimpleMeterRegistry());
     catalog.start();

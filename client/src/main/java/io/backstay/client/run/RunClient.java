@@ -262,10 +262,10 @@ public final class RunClient {
    *
    * @throws RefusedException {@code not-found}
    */
-  public Ended cancel(String workflowId)
+  public Ended cancel(String workflowId, Consumer<String> notes)
       throws RefusedException, UnreachableException, InterruptedException {
     // The catalog first, so that the run stays cancelled if Temporal loses it (rule C1).
-    Optional<OpenRun> marked = markCancelled(workflowId);
+    Optional<OpenRun> marked = markCancelled(workflowId, notes);
     try {
       RunKey run = connection.runs().find(workflowId);
       connection.runs().cancel(run, "backstay run cancel");
@@ -277,7 +277,8 @@ public final class RunClient {
   }
 
   /** Empty if the catalog does not list the run, or cannot be reached. */
-  private Optional<OpenRun> markCancelled(String workflowId) throws InterruptedException {
+  private Optional<OpenRun> markCancelled(String workflowId, Consumer<String> notes)
+      throws InterruptedException {
     try {
       return connection
           .servers()
@@ -286,6 +287,8 @@ public final class RunClient {
           .stream()
           .findFirst();
     } catch (RefusedException | IOException e) {
+      notes.accept(
+          "the catalog cannot record the cancellation now. If Temporal loses its database before the catalog is back, the run starts again");
       return Optional.empty();
     }
   }

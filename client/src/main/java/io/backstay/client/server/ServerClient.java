@@ -55,7 +55,7 @@ public final class ServerClient {
     return servers.catalog().membership();
   }
 
-/** Whether the catalog server is reachable. */
+  /** Whether the catalog server is reachable. */
   public boolean catalogAnswers() throws IOException, InterruptedException {
     try {
       return !servers.catalog().isCopy();

@@ -112,7 +112,8 @@ public record CatalogStatus(
             .filter(one ->
                 voters == 1
                     ? one.id().isPresent()
-                    : one.isChanging() || one.voters().size() != voters
+                    : one.isChanging()
+                        || one.voters().size() != voters
                         || nodes.stream().filter(node -> node.role().votes()).count() != voters)
             .isPresent();
     return new CatalogStatus(

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,17 +37,50 @@ record NodeProblems(
 
   List<Problem> all() {
     List<Problem> all = new ArrayList<>();
-    if (status.isReplicated() && status.leader().isEmpty()) all.add(noLeader());
+    if (status.isReplicated() && status.leader().isEmpty())
+      all.add(leaderOutOfReach().orElseGet(this::noLeader));
     if (status.isReplicated()) {
       status.nodes().forEach(node -> behind(node).ifPresent(all::add));
       all.addAll(differing());
       all.addAll(clocks());
       firstHostAway().ifPresent(all::add);
-      together().ifPresent(all::add);
+      together().or(this::tooFewVoters).ifPresent(all::add);
       all.addAll(silentHosts());
       keysTogether().ifPresent(all::add);
     } else if (status.nodes().size() > 1) all.add(unfinished());
     return all;
+  }
+
+  /** The catalog works, so a recovery would only do harm. */
+  private Optional<Problem> leaderOutOfReach() {
+    List<String> followed =
+        facts.values().stream()
+            .filter(node -> node.state() == NodeFacts.State.FOLLOWER)
+            .flatMap(node -> node.leader().stream())
+            .toList();
+    return status.nodes().stream()
+        .filter(node -> node.state() == CatalogStatus.State.DOWN && followed.contains(node.name()))
+        .findFirst()
+        .map(leader ->
+            new Problem(
+                Kind.CATALOG_AWAY,
+                CATALOG,
+                "another node follows the leader %s, but this machine cannot reach it"
+                    .formatted(leader.name()),
+                Remedy.byHand("check the connection from this machine to " + leader.host())));
+  }
+
+  private Optional<Problem> tooFewVoters() {
+    long voting = status.nodes().stream().filter(node -> node.role().votes()).count();
+    if (status.leader().isEmpty() || voting >= status.voters()) return Optional.empty();
+    return Optional.of(
+        new Problem(
+            Kind.VOTERS_TOGETHER,
+            CATALOG,
+            "the catalog has only %d of its %d voters, so the loss of one would stop it"
+                .formatted(voting, status.voters()),
+            Remedy.byHand(
+                "wait for the other nodes to catch up; to see their progress: backstay catalog status")));
   }
 
   private Problem noLeader() {
@@ -74,7 +108,9 @@ record NodeProblems(
                 away.isEmpty()
                     ? ", and they cannot reach each other"
                     : "; those on %s are unavailable".formatted(String.join(", ", away))),
-        Remedy.byHand("start or reconnect the hosts. If they are permanently lost: " + recover));
+        Remedy.byHand(
+            "check this machine's own network, then start or reconnect the hosts. If they are permanently lost: "
+                + recover));
   }
 
   private Optional<Problem> behind(CatalogStatus.Node node) {
@@ -91,7 +127,7 @@ record NodeProblems(
             node.since(),
             List.of("%s %s".formatted(node.name(), found)),
             Remedy.byHand(
-                "check the disk of %s and its connection to the leader, which then fills the node by itself"
+                "check the disk and the network of %s. The leader then resynchronizes the node automatically"
                     .formatted(node.host())),
             List.of(),
             List.of()));
@@ -101,22 +137,25 @@ record NodeProblems(
   private List<Problem> differing() {
     Optional<NodeFacts.Details> leader = status.leader().flatMap(this::details);
     if (leader.isEmpty()) return List.of();
+    Map<String, String> hashes = new TreeMap<>();
+    for (String node : facts.keySet())
+      details(node)
+          .filter(own -> own.mark().equals(leader.get().mark()))
+          .ifPresent(own -> hashes.put(node, own.stateHash()));
+    // The majority is presumed to be right. Without one, the leader is.
+    String right =
+        hashes.values().stream()
+            .filter(hash -> 2 * Collections.frequency(hashes.values(), hash) > hashes.size())
+            .findFirst()
+            .orElse(leader.get().stateHash());
     return status.nodes().stream()
-        .filter(node ->
-            details(node.name())
-                .filter(own ->
-                    own.mark().equals(leader.get().mark())
-                        && !own.stateHash().equals(leader.get().stateHash()))
-                .isPresent())
+        .filter(node -> !hashes.getOrDefault(node.name(), right).equals(right))
         .map(node ->
             new Problem(
                 Kind.NODES_DIFFER,
                 Subject.server(node.name()),
-                "%s and the leader %s have different states at %s"
-                    .formatted(
-                        node.name(),
-                        status.leader().orElseThrow(),
-                        leader.get().mark().orElseThrow()),
+                "the state of %s at %s differs from that of the other nodes"
+                    .formatted(node.name(), leader.get().mark().orElseThrow()),
                 Remedy.byHand(
                     "on %s, run 'backstay down', move servers/%s/catalog elsewhere, and run 'backstay up'"
                         .formatted(node.host(), node.name()))))

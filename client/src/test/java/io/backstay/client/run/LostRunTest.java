@@ -102,7 +102,7 @@ class LostRunTest {
 
   @Test
   void theCatalogRecordsACancellationAndAWaitingCommandReportsIt() throws Exception {
-    assertThat(new RunClient(connection).cancel(INPUT.workflowId()).runId()).isEmpty();
+    assertThat(new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}).runId()).isEmpty();
 
     assertThat(servers.openRuns()).singleElement().matches(OpenRun::cancelled);
     assertThatThrownBy(waiting()::await).hasMessageContaining("the run was cancelled");
@@ -113,7 +113,7 @@ class LostRunTest {
     servers.tell(Servers.CATALOG, new Command.ForgetRun(lost.run().runId()));
 
     assertThatThrownBy(waiting()::await).hasMessageContaining("the run was terminated");
-    assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId()))
+    assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}))
         .isInstanceOf(RefusedException.class);
   }
 }

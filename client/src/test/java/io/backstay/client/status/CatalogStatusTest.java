@@ -33,6 +33,8 @@ class CatalogStatusTest {
   private static final class Answer {
     NodeFacts.State state = NodeFacts.State.FOLLOWER;
     String idSuffix = "@1";
+    Optional<String> leader = Optional.of("c0");
+    List<String> voters = List.of("c0@1", "c1@1", "c2@1");
     long term = 3;
     long index = COMMITTED;
     List<NodeFacts.Seen> peers = List.of();
@@ -51,9 +53,10 @@ class CatalogStatusTest {
           term,
           index,
           index,
-          Optional.of("c0"),
-          List.of("c0@1", "c1@1", "c2@1"),
-          List.of("c3@1"), false,
+          leader,
+          voters,
+          List.of("c3@1"),
+          false,
           peers,
           Optional.empty(),
           clock,
@@ -193,6 +196,7 @@ class CatalogStatusTest {
   @Test
   void withoutAMajorityTheSilentHostsAreNamed() {
     answers.keySet().retainAll(List.of("c1"));
+    c1.leader = Optional.empty();
     assertThat(status().nodes())
         .extracting(Node::state)
         .containsExactly(State.DOWN, State.ELECTING, State.DOWN);
@@ -202,7 +206,7 @@ class CatalogStatusTest {
   @Test
   void differentStatesAtOneRevisionAreReported() {
     c1.stateHash = "other";
-    assertOnlyProblem(Kind.NODES_DIFFER, "c1 and the leader c0");
+    assertOnlyProblem(Kind.NODES_DIFFER, "the state of c1");
   }
 
   @Test
@@ -228,5 +232,23 @@ class CatalogStatusTest {
   void aSingleOperatorKeyIsReported() {
     answers.values().forEach(answer -> answer.operators = 1);
     assertOnlyProblem(Kind.KEYS_TOGETHER, "only h0 has an operator's key");
+  }
+
+  @Test
+  void noRecoveryIsAdvisedWhileANodeFollowsALeader() {
+    answers.remove("c0");
+    assertOnlyProblem(Kind.CATALOG_AWAY, "this machine cannot reach it");
+  }
+
+  @Test
+  void aLeaderThatDiffersFromBothFollowersIsTheOneToRepair() {
+    c0.stateHash = "other";
+    assertOnlyProblem(Kind.NODES_DIFFER, "the state of c0");
+  }
+
+  @Test
+  void aMissingVoterIsAProblem() {
+    c0.voters = List.of("c0@1", "c1@1");
+    assertOnlyProblem(Kind.VOTERS_TOGETHER, "only 2 of its 3 voters");
   }
 }

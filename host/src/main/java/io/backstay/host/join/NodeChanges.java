@@ -84,7 +84,8 @@ public final class NodeChanges {
   }
 
   /**
-   * Gives each of these hosts a node and a worker. Returns when all of the nodes have their part.
+   * Gives each of these hosts a node and a worker. Returns once every new node has its role and is
+   * healthy.
    */
   public CatalogStatus add(Set<String> hosts, Duty duty)
       throws RefusedException, IOException, InterruptedException {
@@ -151,7 +152,7 @@ public final class NodeChanges {
             .attempted(attempted)
             .found(
                 count == 2
-                    ? "2 nodes, of which neither could be lost"
+                    ? "only 2 nodes; losing either would stop the catalog"
                     : count + (count == 1 ? " node" : " nodes"))
             .next(
                 count < NodeList.VOTERS
@@ -232,7 +233,10 @@ public final class NodeChanges {
             .filter(server -> server.role() == Role.CATALOG && hosts.contains(server.node()))
             .map(ServerRecord::name)
             .toList();
-    for (String host : hosts) requireRemovable(known, host, attempted);
+    // An interrupted attempt may have deleted the records of some of the nodes.
+    boolean isResumed = !leaving.isEmpty() && leaving.stream().allMatch(known::hasRetired);
+    if (!isResumed || hosts.contains(group.node()))
+      for (String host : hosts) requireRemovable(known, host, attempted);
     List<ServerRecord> staying =
         known.nodes().stream().filter(node -> !leaving.contains(node.name())).toList();
     if (known.isReplicated()) requireMajority(staying, attempted);
@@ -278,7 +282,8 @@ public final class NodeChanges {
     if (staying.size() == 2)
       throw new RefusedException(
           Refusal.of(
-                  RefusalCode.WRONG_STATE, "two nodes would remain, of which neither could be lost")
+                  RefusalCode.WRONG_STATE,
+                  "only 2 nodes would remain; losing either would stop the catalog")
               .attempted(attempted)
               .next(
                   "first add a node on another host: backstay catalog add HOST; or go back to one node by naming both other hosts"));

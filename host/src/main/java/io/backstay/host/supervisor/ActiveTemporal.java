@@ -35,7 +35,8 @@ record ActiveTemporal(
       // The database goes first, so that no crash leaves it under the new generation.
       TemporalDatabase.setAside(layout.temporalState(), layout.temporal().resolve("former.db"));
       FileDirectory.at(layout.temporal()).sync();
-      Files.createDirectories(layout.temporalGeneration().getParent()); SmallFile.replace(
+      Files.createDirectories(layout.temporalGeneration().getParent());
+      SmallFile.replace(
           layout.temporalGeneration(),
           Long.toString(generation).getBytes(StandardCharsets.US_ASCII));
       LOG.info(

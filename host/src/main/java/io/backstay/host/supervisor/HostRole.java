@@ -51,7 +51,7 @@ record HostRole(Layout layout, Stop stop, Time time) {
             .filter(node ->
                 !node.name().equals(group.catalog().name())
                     || !node.address().equals(group.catalog().address()));
-    // The record outlives the node's place in the list for as long as Raft needs the node.
+    // Wait until the server record is deleted too, because Raft needs the node until then.
     Optional<String> removed =
         group
             .ownNode()

@@ -107,6 +107,11 @@ public final class LostCatalog {
         && isReplicated()
         && new ServerDirectory(layout, name).look().isEmpty())
       RaftFiles.createEmpty(FileDirectory.at(Files.createDirectories(kept())));
+    // Other nodes learn who the members are from the first host. Its own node needs a copy.
+    Path server = layout.serverDirectory(name);
+    if (group.isOfFirstHost() && usesRaft() && !Files.exists(server.resolve(CatalogCopy.FILE)))
+      for (CatalogCopies.Found found : copies.newestProven().stream().toList())
+        found.copy().store(FileDirectory.at(server));
   }
 
   private static Lost lost(Refusal why) {

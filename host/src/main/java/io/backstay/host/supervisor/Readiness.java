@@ -18,6 +18,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.Runs;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -141,6 +142,8 @@ final class Readiness {
   }
 
   private void describe(ServerRecord server) throws IOException, InterruptedException {
+    // After a takeover, the copy of the catalog may still place its nodes on the lost hosts.
+    if (server.role() == Role.CATALOG && Files.exists(layout.formerHost())) servers.catalog();
     Reply reply = servers.call(server.name(), new Command.Describe());
     if (reply instanceof Reply.ServerFacts facts
         && facts.name().equals(server.name())

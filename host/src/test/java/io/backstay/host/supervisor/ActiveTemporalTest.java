@@ -44,7 +44,7 @@ class ActiveTemporalTest {
   void temporalHasADatabase() throws IOException {
     layout = new Layout(directory);
     Files.createDirectories(layout.serverDirectory("c0"));
-    Files.createDirectories(layout.temporalState().getParent()); 
+    Files.createDirectories(layout.temporalState().getParent());
     Files.writeString(layout.temporalState(), "runs");
   }
 

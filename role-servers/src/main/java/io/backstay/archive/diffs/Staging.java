@@ -134,7 +134,7 @@ final class Staging implements Closeable {
   private final class Plan {
     private static final int INITIAL_CAPACITY = 256;
 
- private long[] sectors = new long[INITIAL_CAPACITY];
+    private long[] sectors = new long[INITIAL_CAPACITY];
     private long[] positions = new long[sectors.length];
     private int[] lengths = new int[sectors.length];
 
