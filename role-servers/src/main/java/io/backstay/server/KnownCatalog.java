@@ -289,6 +289,9 @@ final class KnownCatalog {
 
   private void keep(CatalogCopy copy, CatalogView view) {
     boolean same = known().equals(Optional.of(view.mark()));
+    // Connections remember the history in which they were opened.
+    if (known().filter(mine -> !mine.history().id().equals(view.mark().history().id())).isPresent())
+      lines.closeIdle();
     newest = Optional.of(view);
     held = Optional.of(copy.records());
     boolean stale = copied.isBefore(copy.confirmed().minus(COPY_AGE_MAX));

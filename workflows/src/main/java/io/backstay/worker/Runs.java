@@ -137,11 +137,15 @@ public final class Runs implements AutoCloseable {
 
   /** Throws unless Temporal is currently serving the group's namespace. */
   public void requireServing() throws UnreachableException {
+    requireServing(SERVING_WITHIN);
+  }
+
+  /** Like {@link #requireServing()}, with another timeout. */
+  public void requireServing(Duration within) throws UnreachableException {
     try {
       temporal
           .blockingStub()
-          .withDeadlineAfter(SERVING_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
-          .describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(namespace).build());
+          .withDeadlineAfter(within.toMillis(), TimeUnit.MILLISECONDS).describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(namespace).build());
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED)
         return; // The test server does not implement this.

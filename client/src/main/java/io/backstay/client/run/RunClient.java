@@ -51,6 +51,9 @@ public final class RunClient {
   /** Twice the usual time from the loss of the active host until Temporal serves again. */
   private static final Duration MOVE_MAX = Duration.ofMinutes(2);
 
+  /** A frozen Temporal server accepts connections. A busy one answers within this time. */
+  private static final Duration FROZEN_AFTER = Duration.ofSeconds(30);
+
   private final Connection connection;
   private final Approval approval;
 
@@ -447,7 +450,6 @@ public final class RunClient {
    *
    * @throws UnreachableException if Temporal is down, or if there is no operator key
    */
-  public void requireAvailable() throws IOException, InterruptedException {
-    awaitTemporal();
+  public void requireAvailable() throws IOException, InterruptedException { awaitTemporal().requireServing(FROZEN_AFTER);
   }
 }

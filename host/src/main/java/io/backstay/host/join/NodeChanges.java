@@ -165,8 +165,10 @@ public final class NodeChanges {
       throws RefusedException, IOException, InterruptedException {
     StatusReport report = local.client(group).status().report();
     List<String> obstacles = new ArrayList<>();
+    Optional<String> own =
+        report.servers().stream().filter(server -> group.has(server.name())).flatMap(server -> server.software().stream()).findFirst();
     for (StatusReport.Server server : report.servers()) {
-      if (server.software().filter(version -> !version.equals(Version.software())).isPresent())
+      if (server.software().isPresent() && !server.software().equals(own))
         obstacles.add("%s runs %s".formatted(server.name(), server.software().get()));
       else if (hosts.contains(server.node())
           && server.role().storesVolumes()
