@@ -92,7 +92,7 @@ class AnyHostDiesTest {
     Files.copy(hosts.at("h1", "/keys"), hosts.at(DATA, "/keys"));
     on(DATA, "tar -C / -xf /keys");
     written = HostVolume.add(hosts, "written", DATA, "s1", "a1");
-    for (String volume : List.of("still", "changed", "cancelled")) {
+    for (String volume : List.of("still", "changed", "cancelled", "scheduled")) {
       on(DATA, fill(volume), "chown backstay /srv/" + volume);
       asOperator(
           "volume add %1$s --kind plain --data /srv/%1$s --on s1 --archive a1".formatted(volume));
@@ -184,7 +184,7 @@ class AnyHostDiesTest {
   @Test
   @Order(8)
   void twoNodesAreLostAndTheRecoveryIsKilledAgainAndAgain() throws Exception {
-    acknowledge("before-two", "--every 7d");
+    acknowledge("before-two");
     assertThat(hosts.run("h1", "backstay catalog recover --lost h2,h3 --yes").err())
         .contains("the catalog works");
     hosts.succeed("kill", "h2", "h3");
@@ -206,7 +206,7 @@ class AnyHostDiesTest {
   @Test
   @Order(9)
   void allThreeNodesAreLost() throws Exception {
-    acknowledge("before-three", "--every 7d");
+    acknowledge("before-three");
     await(
         "a copy of the change",
         () ->
@@ -269,8 +269,13 @@ class AnyHostDiesTest {
       throws IOException, InterruptedException {
     JsonNode before = asOperator("catalog status");
     String schedule = "due-" + ++trials;
+    on(DATA, fill("scheduled"));
+    int points = scheduledPoints();
     Instant due = time.now().plus(LEAD).plusSeconds(60).truncatedTo(ChronoUnit.MINUTES);
-    acknowledge(schedule, "--time-zone UTC --at " + LocalTime.ofInstant(due, ZoneOffset.UTC));
+    acknowledge(
+        schedule,
+        "--run backup-hash --volumes scheduled --time-zone UTC --at "
+            + LocalTime.ofInstant(due, ZoneOffset.UTC));
     time.sleep(Duration.between(time.now(), due.minus(LEAD)));
     startRuns();
 
@@ -280,7 +285,7 @@ class AnyHostDiesTest {
       // The leader answers only after a majority has confirmed it.
       asOperator("catalog export /srv/export-" + trials);
       long answered = time.nanos();
-      acknowledge("during-" + trials, "--every 7d");
+      acknowledge("during-" + trials);
       asOperator("snapshot take written");
       System.out.printf(
           "| %s%s%s %s | catalog after %d s | run after %d s |%n",
@@ -291,7 +296,9 @@ class AnyHostDiesTest {
           seconds(answered - begun),
           seconds(time.nanos() - begun));
       awaitRuns();
-      await("the run of " + schedule, () -> outcome(schedule).equals("completed"));
+      // Temporal's list proves nothing: the round may have run just before the list was lost.
+      await("the run of " + schedule, () -> scheduledPoints() > points);
+      assertRestores("scheduled");
       meanwhile.on(host);
     } finally {
       end.on(host);
@@ -327,23 +334,33 @@ class AnyHostDiesTest {
     for (String run : List.of("backup", "restore")) {
       Path exit = hosts.at(DATA, "/srv/%s.exit".formatted(run));
       await("the " + run, () -> Files.exists(exit) && Files.size(exit) > 0);
-      assertThat(Files.readString(exit))
-          .as(on(DATA, "cat /srv/%s.out".formatted(run)))
-          .isEqualTo("0\n");
+      // A run can end on a Temporal server that the command cannot reach. The bytes show its
+      // result.
+      String output = on(DATA, "cat /srv/%s.out".formatted(run));
+      if (!output.contains("[outcome-unknown"))
+        assertThat(Files.readString(exit)).as(output).isEqualTo("0\n");
     }
-    asOperator("restore changed --to h4:/srv/changed.restored");
-    on(DATA, "cmp /srv/still /srv/still.restored", "cmp /srv/changed /srv/changed.restored");
+    on(DATA, "cmp /srv/still /srv/still.restored");
+    assertRestores("changed");
   }
 
-  private void acknowledge(String schedule, String when) throws IOException, InterruptedException {
-    asOperator("schedule add %s --run snapshot --volumes written %s".formatted(schedule, when));
+  private void assertRestores(String volume) throws IOException, InterruptedException {
+    asOperator("restore %1$s --to h4:/srv/%1$s.restored".formatted(volume));
+    on(DATA, "cmp /srv/%1$s /srv/%1$s.restored".formatted(volume));
+  }
+
+  private void acknowledge(String schedule) throws IOException, InterruptedException {
+    acknowledge(schedule, "--run snapshot --volumes written --every 7d");
+  }
+
+  private void acknowledge(String schedule, String options)
+      throws IOException, InterruptedException {
+    asOperator("schedule add %s %s".formatted(schedule, options));
     acknowledged.add(schedule);
   }
 
-  private String outcome(String schedule) throws IOException, InterruptedException {
-    for (JsonNode one : asOperator("schedule list"))
-      if (one.path("schedule").asText().equals(schedule)) return one.path("outcome").asText();
-    throw new AssertionError(schedule + " is lost");
+  private int scheduledPoints() throws IOException, InterruptedException {
+    return asOperator("point list scheduled").size();
   }
 
   private void awaitNotification(String victim) throws IOException, InterruptedException {

@@ -100,6 +100,8 @@ public enum RefusalCode {
   CORRUPT(Advice.REFUSE, 9),
   /** The server failed because of a bug or a fault on its host. See its log for details. */
   SERVER_FAILED(Advice.RETRY, 1),
+  /** The run has ended, but Temporal lost its result. */
+  OUTCOME_UNKNOWN(Advice.REFUSE, 1),
   UNREACHABLE(Advice.RETRY, 8),
   STARTING(Advice.RETRY, 8),
   /** An unknown code from a newer release. */

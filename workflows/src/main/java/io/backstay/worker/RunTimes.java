@@ -118,6 +118,14 @@ final class RunTimes {
     return Optional.of(new Period(from, to));
   }
 
+  /** The period of the last round that became due between two times; empty if none did. */
+  static Optional<Period> dueBetween(ScheduleRecord schedule, Instant from, Instant to) {
+    Instant due = lastDue(schedule.when(), to);
+    return schedule.paused() || !due.isAfter(from)
+        ? Optional.empty()
+        : Optional.of(new Period(due.minusMillis(1), due.plus(spread(schedule.when()))));
+  }
+
   /** The latest time, up to now, at which a round was due. Ignores the window and the spread. */
   private static Instant lastDue(When when, Instant now) {
     return switch (when) {

@@ -145,7 +145,8 @@ public final class Runs implements AutoCloseable {
     try {
       temporal
           .blockingStub()
-          .withDeadlineAfter(within.toMillis(), TimeUnit.MILLISECONDS).describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(namespace).build());
+          .withDeadlineAfter(within.toMillis(), TimeUnit.MILLISECONDS)
+          .describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(namespace).build());
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED)
         return; // The test server does not implement this.

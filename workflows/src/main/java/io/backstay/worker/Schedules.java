@@ -71,8 +71,7 @@ public final class Schedules {
       throws RefusedException, IOException, InterruptedException {
     Optional<DescribeScheduleResponse> found = temporal.find(record.name());
     if (found.isEmpty()) {
-      temporal.create(record, RunTimes.missed(record, began, time.now()));
-      LOG.info("schedule {} was added to Temporal", record.name());
+      create(record, began);
       return;
     }
     if (!temporal.isOurs(found.get())) {
@@ -92,6 +91,20 @@ public final class Schedules {
         LOG.warn("schedule {} was changed in Temporal; reverting the change", record.name());
       temporal.update(record);
     }
+  }
+
+  private void create(ScheduleRecord record, Optional<Instant> began)
+      throws RefusedException, UnreachableException {
+    Instant asked = time.now();
+    temporal.create(record, RunTimes.missed(record, began, asked));
+    LOG.info("schedule {} was added to Temporal", record.name());
+
+    // A schedule skips what became due before Temporal first processed it, which takes seconds on
+    // a server that has just started. Temporal describes it only after that.
+    temporal.find(record.name());
+    Optional<RunTimes.Period> skipped = RunTimes.dueBetween(record, asked, time.now());
+    if (skipped.isPresent())
+      temporal.backfill(record.name(), skipped.get().from(), skipped.get().to());
   }
 
   /**

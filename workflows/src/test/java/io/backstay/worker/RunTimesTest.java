@@ -92,4 +92,11 @@ class RunTimesTest {
     assertThat(missedFrom(hourly, Optional.empty(), at("05:20:00"))).contains(at("04:20:00"));
     assertThat(missedFrom(hourly, Optional.empty(), at("05:40:00"))).contains(at("05:39:30"));
   }
+
+  @Test
+  void aRoundThatBecomesDueWhileTheScheduleIsCreatedIsMadeUp() {
+    assertThat(RunTimes.dueBetween(HOURLY, at("11:59:57"), at("12:00:04")))
+        .contains(new RunTimes.Period(at("11:59:59.999"), at("12:00:30")));
+    assertThat(RunTimes.dueBetween(HOURLY, at("12:00:00"), at("12:00:04"))).isEmpty();
+  }
 }

@@ -450,6 +450,7 @@ public final class RunClient {
    *
    * @throws UnreachableException if Temporal is down, or if there is no operator key
    */
-  public void requireAvailable() throws IOException, InterruptedException { awaitTemporal().requireServing(FROZEN_AFTER);
+  public void requireAvailable() throws IOException, InterruptedException {
+    awaitTemporal().requireServing(FROZEN_AFTER);
   }
 }

@@ -1,5 +1,7 @@
 package io.backstay.client.run;
 
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.WaitingFor;
 import io.backstay.model.OpenRun;
@@ -127,11 +129,16 @@ final class RunFollower {
       return Optional.of(
           listed.isPresent()
               ? new Outcome.Cancelled(lost, "cancelled")
-              : new Outcome.Terminated(
-                  lost, "Temporal has lost the run, and the catalog no longer lists it as open"));
+              : new Outcome.Failed(lost, unknownOutcome(), Optional.empty()));
     } catch (IOException | RefusedException e) {
       return Optional.empty();
     }
+  }
+
+  private static Refusal unknownOutcome() {
+    return Refusal.of(RefusalCode.OUTCOME_UNKNOWN, "the run has ended, but its outcome is unknown")
+        .found("Temporal lost its record of the run before this command could read the result")
+        .next("check the result with 'backstay status', or repeat the command");
   }
 
   private Thread repeat(String what, Time.Task look) {

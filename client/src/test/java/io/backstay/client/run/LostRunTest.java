@@ -112,7 +112,7 @@ class LostRunTest {
   void aRunThatTheCatalogDoesNotListEitherIsOver() throws Exception {
     servers.tell(Servers.CATALOG, new Command.ForgetRun(lost.run().runId()));
 
-    assertThatThrownBy(waiting()::await).hasMessageContaining("the run was terminated");
+    assertThatThrownBy(waiting()::await).hasMessageContaining("its outcome is unknown");
     assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}))
         .isInstanceOf(RefusedException.class);
   }

@@ -6,7 +6,6 @@ import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.NodeLists;
-import io.backstay.host.group.Version;
 import io.backstay.model.NodeList;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -166,7 +165,10 @@ public final class NodeChanges {
     StatusReport report = local.client(group).status().report();
     List<String> obstacles = new ArrayList<>();
     Optional<String> own =
-        report.servers().stream().filter(server -> group.has(server.name())).flatMap(server -> server.software().stream()).findFirst();
+        report.servers().stream()
+            .filter(server -> group.has(server.name()))
+            .flatMap(server -> server.software().stream())
+            .findFirst();
     for (StatusReport.Server server : report.servers()) {
       if (server.software().isPresent() && !server.software().equals(own))
         obstacles.add("%s runs %s".formatted(server.name(), server.software().get()));
