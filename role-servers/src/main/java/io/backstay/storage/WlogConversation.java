@@ -1,5 +1,6 @@
 package io.backstay.storage;
 
+import io.backstay.seam.Gate;
 import io.backstay.model.Cut;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
@@ -44,8 +45,7 @@ final class WlogConversation {
 
   private static final Duration LOOK = Duration.ofSeconds(1);
 
-  /** How often to try switching back to a preferred proxy (rule X1). */
-  private static final Duration RETURN_EVERY = Duration.ofSeconds(10);
+  
 
   /** How often to report that the volume is idle (rule M4). */
   private static final Duration IDLE_EVERY = Duration.ofSeconds(5);
@@ -63,7 +63,7 @@ final class WlogConversation {
       LoggedVolume log,
       BufferPool buffers,
       WlogState state,
-      SessionCheck check) {}
+      SessionCheck check, ProxyChoice choice) {}
 
   private final Context context;
   private final StoredRecords records;
@@ -81,7 +81,8 @@ final class WlogConversation {
   private final ArrayDeque<Cut> inFlight = new ArrayDeque<>();
   private final UnarchivedCuts unarchived = new UnarchivedCuts();
   private Optional<IOException> over = Optional.empty();
-  private boolean moved;
+  private volatile boolean hasBetterProxy;
+private boolean moved;
   private long recordVersion;
   private Cut last;
   private long idleNanos;
@@ -124,14 +125,32 @@ final class WlogConversation {
 
   /**
    * Sends intervals until the session or the connection ends, the volume gets a new record, or a
-   * preferred proxy is available again.
+   * better proxy is available.
    *
    * @return whether the proxy has stored any log
    */
   boolean untilOver(String proxy) throws IOException, InterruptedException {
-    boolean isFallback = records.shipping().proxies().indexOf(proxy) > 0;
-    long looked = time.nanos();
-    while (!state.isStopped() && isCurrent()) {
+    Gate ended = time.gate();
+if (records.shipping().proxies().size() > 1) time.fork("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
+    try {
+      sendAll();
+    } finally {
+      ended.open();
+    }
+    if (!state.isStopped()) awaitInFlight(0);
+    return moved;
+  }
+
+  private void watchProxies(String current, Gate ended) {
+    try {
+      hasBetterProxy = context.choice().awaitBetterThan(current, ended);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void sendAll() throws IOException, InterruptedException {
+    while (!state.isStopped() && isCurrent() && !hasBetterProxy) {
       requireOpen();
       context.check().askAgain(session);
       Optional<Cut> next = feed.after(last);
@@ -144,14 +163,8 @@ final class WlogConversation {
         feed.recorded().await(LOOK);
         sayIdle();
       }
-      if (isFallback && time.nanos() - looked >= RETURN_EVERY.toNanos()) {
-        if (isEarlierThere(proxy)) break;
-        looked = time.nanos();
       }
-    }
-    if (!state.isStopped()) awaitInFlight(0);
-    return moved;
-  }
+}
 
   private boolean isCurrent() {
     return feed.session().equals(Optional.of(session))
@@ -164,17 +177,7 @@ final class WlogConversation {
     return records.record().map(ProtectionRecord::version).orElse(0L);
   }
 
-  private boolean isEarlierThere(String name) throws InterruptedException {
-    List<String> proxies = records.shipping().proxies();
-    for (String earlier : proxies.subList(0, Math.max(0, proxies.indexOf(name)))) {
-      try (Channel other = context.parts().dial(earlier)) {
-        return true;
-      } catch (IOException e) {
-        continue;
-      }
-    }
-    return false;
-  }
+  
 
   private void send(Cut begin, Cut end) throws IOException, InterruptedException {
     awaitInFlight(IN_FLIGHT - 1);

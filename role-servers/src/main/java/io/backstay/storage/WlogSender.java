@@ -55,6 +55,7 @@ final class WlogSender implements Runnable {
   private final Gate kicked;
   private final WlogState state = new WlogState();
   private final SessionCheck check;
+private final ProxyChoice choice;
   private final WlogConversation.Context context;
 
   /** The most recently found damage. Used only by the sending thread. */
@@ -71,8 +72,9 @@ final class WlogSender implements Runnable {
     this.feed = log.feed();
     this.kicked = parts.time().gate();
     this.check = new SessionCheck(parts, records, log);
-    BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
-    this.context = new WlogConversation.Context(parts, records, log, buffers, state, check);
+    this.choice = new ProxyChoice(parts, records, volume, state);
+BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
+    this.context = new WlogConversation.Context(parts, records, log, buffers, state, check, choice);
   }
 
   @Override
@@ -83,7 +85,7 @@ final class WlogSender implements Runnable {
       for (Duration delay = RETRY_MIN; !state.isStopped(); ) {
         if (isKeptNeedlessly()) endSession(log.history().session());
         Optional<Session> session = feed.session();
-        List<String> proxies = records.shipping().proxies();
+        List<String> proxies = choice.proxies();
         if (session.isEmpty() || proxies.isEmpty() || !records.sendsLog()) {
           state.forget();
           feed.recorded().await(LOOK);

@@ -1,5 +1,6 @@
 package io.backstay.roles;
 
+import java.util.Set;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -87,7 +88,26 @@ class ShippingTest {
     assertThat(delivery().diffs()).isZero();
   }
 
-  private Shipping releasedBy(ReleaseOn who) {
+  /** Rule X1: otherwise, the log would overflow although it could reach the archive. */
+  @Test
+  void theLogAvoidsAProxyThatIsCutOffFromTheArchive() throws Exception {
+    begin(FasterTime.by(FASTER), new Shipping(List.of("p0", "p1"), ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0L));
+    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    group.proxy.blocked = Set.of("a0");
+    group.archive.dieAndStart(); // This ends the connection that the proxy already has.
+    source.write(20);
+    source.snapshot("run/around");
+    assertRestorable();
+    assertThat(source.shipping().proxy()).contains("p1");
+
+    group.proxy.blocked = Set.of();
+    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
+    source.write(20);
+    source.snapshot("run/back");
+    assertRestorable();
+  }
+
+private Shipping releasedBy(ReleaseOn who) {
     return new Shipping(List.of("p0"), who, Compression.DEFAULT, 0, 0L);
   }
 

@@ -1,5 +1,7 @@
 package io.backstay.roles;
 
+import java.util.Set;
+import io.backstay.wire.UnreachableException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.ArchiveService;
@@ -135,7 +137,11 @@ final class TwinGroup implements AfterEachCallback {
     final String address;
     RoleService service;
     volatile Consumer<Message> saying = _ -> {};
-    MemoryDoor door = new MemoryDoor();
+    
+/** The servers to which this one cannot open connections. */
+volatile Set<String> blocked = Set.of();
+
+MemoryDoor door = new MemoryDoor();
     private MemoryNetwork network;
     private MortalTime time;
 
@@ -175,7 +181,7 @@ final class TwinGroup implements AfterEachCallback {
               ReservedDirectory.over(disk.directory("/state"), reservedBytes),
               disk.devices(),
               time,
-              (server, at) -> network.connect(at),
+              this::dial,
               new TwinServers(self, TwinGroup.this),
               TwinParts.RECORDS,
               TwinParts.GRANTS,
@@ -194,7 +200,12 @@ final class TwinGroup implements AfterEachCallback {
       time.fork("accept " + address, () -> acceptAll(listener));
     }
 
-    /** Kills the process as SIGKILL does, and starts the next one. */
+    private Channel dial(String server, String at) throws IOException, InterruptedException {
+      if (blocked.contains(server)) throw new UnreachableException(server + " is blocked", null);
+      return network.connect(at);
+    }
+
+/** Kills the process as SIGKILL does, and starts the next one. */
     void dieAndStart() throws IOException, InterruptedException {
       die();
       start();

@@ -1,0 +1,124 @@
+package io.backstay.storage;
+
+import io.backstay.seam.Gate;
+import io.backstay.wire.Channel;
+import io.backstay.wire.Command;
+import java.util.Comparator;
+import java.util.concurrent.ConcurrentHashMap;
+import io.backstay.model.Cut;
+import java.time.Duration;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Map;
+import java.util.Optional;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ReleaseOn;
+import io.backstay.wire.Reply;
+import io.backstay.server.RoleParts;
+import java.util.Set;
+import io.backstay.model.Shipping;
+/**
+ * Chooses the proxy for one volume's log (rule X1): the first in the configured order that is
+ * reachable and not cut off.
+ *
+ * <p>A proxy is <em>cut off</em> if it accepts the log, but cannot deliver it to an archive that this
+ * server can reach. That matters only if the log is kept until the archives have it: the log would
+ * overflow, although another proxy could deliver it. Thread-safe.
+ */
+final class ProxyChoice {
+  private static final Logger LOG = LoggerFactory.getLogger(ProxyChoice.class);
+  private static final Duration LOOK_EVERY = Duration.ofSeconds(10);
+
+  /** Longer than a proxy's retry delay, so that the restart of an archive does not count. */
+  private static final Duration CUT_OFF_AFTER = Duration.ofSeconds(15);
+
+  private final RoleParts parts;
+  private final StoredRecords records;
+  private final String volume;
+  private final WlogState state;
+
+  /** When each proxy was first seen to fail at an archive that this server can reach. */
+  private final Map<String, Long> failingNanos = new ConcurrentHashMap<>();
+
+  private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
+
+  ProxyChoice(RoleParts parts, StoredRecords records, String volume, WlogState state) {
+    this.parts = parts;
+    this.records = records;
+    this.volume = volume;
+    this.state = state;
+  }
+
+  /** The volume's proxies, best first. One that is cut off is still better than none. */
+  List<String> proxies() {
+    return records.shipping().proxies().stream().sorted(Comparator.comparing(cutOff::contains)).toList();
+  }
+
+  /**
+   * Waits until a better proxy than this one is available. Blocks on the network.
+   *
+   * @param over opened to end the wait
+   * @return false if the wait was ended
+   */
+  boolean awaitBetterThan(String current, Gate over) throws InterruptedException {
+    while (true) {
+      Optional<Cut> archived = state.archived();
+      if (over.await(LOOK_EVERY)) return false;
+      if (state.archived().equals(archived) && !state.sent().equals(archived)) examine(current);
+      else clear(current);
+      for (String other : Set.copyOf(cutOff)) if (!other.equals(current)) examine(other);
+
+      for (String other : proxies()) {
+        if (other.equals(current)) break;
+        if (isReachable(other)) return true;
+      }
+    }
+  }
+
+  private void examine(String proxy) throws InterruptedException {
+    Optional<String> archive = missedArchive(proxy);
+    if (archive.isEmpty()) {
+      clear(proxy);
+      return;
+    }
+    long since = failingNanos.computeIfAbsent(proxy, _ -> parts.time().nanos());
+    if (parts.time().nanos() - since >= CUT_OFF_AFTER.toNanos() && cutOff.add(proxy))
+      LOG.warn("volume {}: {} cannot deliver to {}; preferring the other proxies", volume, proxy, archive.get());
+  }
+
+  private void clear(String proxy) {
+    failingNanos.remove(proxy);
+    cutOff.remove(proxy);
+  }
+
+  /** An archive that this server can reach, but to which the proxy cannot deliver. */
+  private Optional<String> missedArchive(String proxy) throws InterruptedException {
+    if (records.shipping().releaseOn() != ReleaseOn.ARCHIVE) return Optional.empty();
+    for (Reply.Delivery delivery : deliveries(proxy))
+      if (delivery.failingSince().isPresent() && isReachable(delivery.archive()))
+        return Optional.of(delivery.archive());
+    return Optional.empty();
+  }
+
+  private List<Reply.Delivery> deliveries(String proxy) throws InterruptedException {
+    try {
+      return parts.servers().ask(proxy, new Command.ListVolumes(Optional.of(volume)), Reply.Volumes.class)
+          .volumes().stream()
+          .flatMap(facts -> facts.spool().stream())
+          .flatMap(spool -> spool.deliveries().stream())
+          .toList();
+    } catch (RefusedException | IOException e) {
+      return List.of();
+    }
+  }
+
+  private boolean isReachable(String server) throws InterruptedException {
+    try (Channel _ = parts.dial(server)) {
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+}
