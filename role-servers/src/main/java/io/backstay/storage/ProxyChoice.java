@@ -1,31 +1,31 @@
 package io.backstay.storage;
 
-import io.backstay.seam.Gate;
-import io.backstay.wire.Channel;
-import io.backstay.wire.Command;
-import java.util.Comparator;
-import java.util.concurrent.ConcurrentHashMap;
 import io.backstay.model.Cut;
-import java.time.Duration;
-import java.io.IOException;
-import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.util.Map;
-import java.util.Optional;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ReleaseOn;
-import io.backstay.wire.Reply;
+import io.backstay.seam.Gate;
 import io.backstay.server.RoleParts;
+import io.backstay.wire.Channel;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import io.backstay.model.Shipping;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * Chooses the proxy for one volume's log (rule X1): the first in the configured order that is
  * reachable and not cut off.
  *
- * <p>A proxy is <em>cut off</em> if it accepts the log, but cannot deliver it to an archive that this
- * server can reach. That matters only if the log is kept until the archives have it: the log would
- * overflow, although another proxy could deliver it. Thread-safe.
+ * <p>A proxy is <em>cut off</em> if it accepts the log, but cannot deliver it to an archive that
+ * this server can reach. That matters only if the log is kept until the archives have it: the log
+ * would overflow, although another proxy could deliver it. Thread-safe.
  */
 final class ProxyChoice {
   private static final Logger LOG = LoggerFactory.getLogger(ProxyChoice.class);
@@ -53,7 +53,9 @@ final class ProxyChoice {
 
   /** The volume's proxies, best first. One that is cut off is still better than none. */
   List<String> proxies() {
-    return records.shipping().proxies().stream().sorted(Comparator.comparing(cutOff::contains)).toList();
+    return records.shipping().proxies().stream()
+        .sorted(Comparator.comparing(cutOff::contains))
+        .toList();
   }
 
   /**
@@ -85,7 +87,11 @@ final class ProxyChoice {
     }
     long since = failingNanos.computeIfAbsent(proxy, _ -> parts.time().nanos());
     if (parts.time().nanos() - since >= CUT_OFF_AFTER.toNanos() && cutOff.add(proxy))
-      LOG.warn("volume {}: {} cannot deliver to {}; preferring the other proxies", volume, proxy, archive.get());
+      LOG.warn(
+          "volume {}: {} cannot deliver to {}; preferring the other proxies",
+          volume,
+          proxy,
+          archive.get());
   }
 
   private void clear(String proxy) {
@@ -104,8 +110,11 @@ final class ProxyChoice {
 
   private List<Reply.Delivery> deliveries(String proxy) throws InterruptedException {
     try {
-      return parts.servers().ask(proxy, new Command.ListVolumes(Optional.of(volume)), Reply.Volumes.class)
-          .volumes().stream()
+      return parts
+          .servers()
+          .ask(proxy, new Command.ListVolumes(Optional.of(volume)), Reply.Volumes.class)
+          .volumes()
+          .stream()
           .flatMap(facts -> facts.spool().stream())
           .flatMap(spool -> spool.deliveries().stream())
           .toList();

@@ -1,6 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.seam.Gate;
 import io.backstay.model.Cut;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
@@ -9,6 +8,7 @@ import io.backstay.model.ReleaseOn;
 import io.backstay.model.Session;
 import io.backstay.model.Signed;
 import io.backstay.seam.BufferPool;
+import io.backstay.seam.Gate;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
 import io.backstay.server.RoleParts;
@@ -45,8 +45,6 @@ final class WlogConversation {
 
   private static final Duration LOOK = Duration.ofSeconds(1);
 
-  
-
   /** How often to report that the volume is idle (rule M4). */
   private static final Duration IDLE_EVERY = Duration.ofSeconds(5);
 
@@ -63,7 +61,8 @@ final class WlogConversation {
       LoggedVolume log,
       BufferPool buffers,
       WlogState state,
-      SessionCheck check, ProxyChoice choice) {}
+      SessionCheck check,
+      ProxyChoice choice) {}
 
   private final Context context;
   private final StoredRecords records;
@@ -82,7 +81,7 @@ final class WlogConversation {
   private final UnarchivedCuts unarchived = new UnarchivedCuts();
   private Optional<IOException> over = Optional.empty();
   private volatile boolean hasBetterProxy;
-private boolean moved;
+  private boolean moved;
   private long recordVersion;
   private Cut last;
   private long idleNanos;
@@ -131,7 +130,8 @@ private boolean moved;
    */
   boolean untilOver(String proxy) throws IOException, InterruptedException {
     Gate ended = time.gate();
-if (records.shipping().proxies().size() > 1) time.fork("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
+    if (records.shipping().proxies().size() > 1)
+      time.fork("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
     try {
       sendAll();
     } finally {
@@ -163,8 +163,8 @@ if (records.shipping().proxies().size() > 1) time.fork("choose a proxy for " + l
         feed.recorded().await(LOOK);
         sayIdle();
       }
-      }
-}
+    }
+  }
 
   private boolean isCurrent() {
     return feed.session().equals(Optional.of(session))
@@ -176,8 +176,6 @@ if (records.shipping().proxies().size() > 1) time.fork("choose a proxy for " + l
   private long currentRecordVersion() {
     return records.record().map(ProtectionRecord::version).orElse(0L);
   }
-
-  
 
   private void send(Cut begin, Cut end) throws IOException, InterruptedException {
     awaitInFlight(IN_FLIGHT - 1);

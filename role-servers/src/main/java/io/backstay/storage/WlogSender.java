@@ -55,7 +55,7 @@ final class WlogSender implements Runnable {
   private final Gate kicked;
   private final WlogState state = new WlogState();
   private final SessionCheck check;
-private final ProxyChoice choice;
+  private final ProxyChoice choice;
   private final WlogConversation.Context context;
 
   /** The most recently found damage. Used only by the sending thread. */
@@ -73,7 +73,7 @@ private final ProxyChoice choice;
     this.kicked = parts.time().gate();
     this.check = new SessionCheck(parts, records, log);
     this.choice = new ProxyChoice(parts, records, volume, state);
-BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
+    BufferPool buffers = parts.buffers(2, LogExtract.STRETCH_BYTES);
     this.context = new WlogConversation.Context(parts, records, log, buffers, state, check, choice);
   }
 

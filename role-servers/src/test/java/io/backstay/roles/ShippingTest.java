@@ -1,6 +1,5 @@
 package io.backstay.roles;
 
-import java.util.Set;
 import static io.backstay.roles.TwinGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -18,6 +17,7 @@ import io.backstay.wire.ReportedProblem;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -91,7 +91,9 @@ class ShippingTest {
   /** Rule X1: otherwise, the log would overflow although it could reach the archive. */
   @Test
   void theLogAvoidsAProxyThatIsCutOffFromTheArchive() throws Exception {
-    begin(FasterTime.by(FASTER), new Shipping(List.of("p0", "p1"), ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0L));
+    begin(
+        FasterTime.by(FASTER),
+        new Shipping(List.of("p0", "p1"), ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0L));
     LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p0")));
     group.proxy.blocked = Set.of("a0");
     group.archive.dieAndStart(); // This ends the connection that the proxy already has.
@@ -107,7 +109,7 @@ class ShippingTest {
     assertRestorable();
   }
 
-private Shipping releasedBy(ReleaseOn who) {
+  private Shipping releasedBy(ReleaseOn who) {
     return new Shipping(List.of("p0"), who, Compression.DEFAULT, 0, 0L);
   }
 

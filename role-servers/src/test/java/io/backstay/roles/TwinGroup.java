@@ -1,7 +1,5 @@
 package io.backstay.roles;
 
-import java.util.Set;
-import io.backstay.wire.UnreachableException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.ArchiveService;
@@ -48,6 +46,7 @@ import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -55,6 +54,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -137,11 +137,11 @@ final class TwinGroup implements AfterEachCallback {
     final String address;
     RoleService service;
     volatile Consumer<Message> saying = _ -> {};
-    
-/** The servers to which this one cannot open connections. */
-volatile Set<String> blocked = Set.of();
 
-MemoryDoor door = new MemoryDoor();
+    /** The servers to which this one cannot open connections. */
+    volatile Set<String> blocked = Set.of();
+
+    MemoryDoor door = new MemoryDoor();
     private MemoryNetwork network;
     private MortalTime time;
 
@@ -205,7 +205,7 @@ MemoryDoor door = new MemoryDoor();
       return network.connect(at);
     }
 
-/** Kills the process as SIGKILL does, and starts the next one. */
+    /** Kills the process as SIGKILL does, and starts the next one. */
     void dieAndStart() throws IOException, InterruptedException {
       die();
       start();

@@ -1,11 +1,11 @@
 package io.backstay.client.run;
 
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.WaitingFor;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
