@@ -425,8 +425,13 @@ final class RaftStore implements CatalogStore {
   }
 
   long lastTerm() {
-    TermIndex last = division.getRaftLog().getLastEntryTermIndex();
-    return (last != null ? last : machine.getLastAppliedTermIndex()).getTerm();
+    try {
+      TermIndex last = division.getRaftLog().getLastEntryTermIndex();
+      if (last != null) return last.getTerm();
+    } catch (IllegalStateException e) {
+      // The log is closed: Ratis does that on its own thread when this node is removed.
+    }
+    return machine.getLastAppliedTermIndex().getTerm();
   }
 
   long commitIndex() {
