@@ -296,7 +296,7 @@ class AnyHostDiesTest {
           seconds(answered - begun),
           seconds(time.nanos() - begun));
       awaitRuns();
-      // Temporal's list proves nothing: the round may have run just before the list was lost.
+      // Count restore points, because a failover erases Temporal's record of finished runs.
       await("the run of " + schedule, () -> scheduledPoints() > points);
       assertRestores("scheduled");
       meanwhile.on(host);
@@ -334,8 +334,8 @@ class AnyHostDiesTest {
     for (String run : List.of("backup", "restore")) {
       Path exit = hosts.at(DATA, "/srv/%s.exit".formatted(run));
       await("the " + run, () -> Files.exists(exit) && Files.size(exit) > 0);
-      // A run can end on a Temporal server that the command cannot reach. The bytes show its
-      // result.
+      // The command cannot learn the result of a run that finished just before a failover. The
+      // comparisons below still check that the run succeeded.
       String output = on(DATA, "cat /srv/%s.out".formatted(run));
       if (!output.contains("[outcome-unknown"))
         assertThat(Files.readString(exit)).as(output).isEqualTo("0\n");

@@ -429,7 +429,7 @@ final class RaftStore implements CatalogStore {
       TermIndex last = division.getRaftLog().getLastEntryTermIndex();
       if (last != null) return last.getTerm();
     } catch (IllegalStateException e) {
-      // The log is closed: Ratis does that on its own thread when this node is removed.
+      // Ratis can close its log at any time, for example when this node is removed from the group.
     }
     return machine.getLastAppliedTermIndex().getTerm();
   }

@@ -31,7 +31,10 @@ final class ProxyChoice {
   private static final Logger LOG = LoggerFactory.getLogger(ProxyChoice.class);
   private static final Duration LOOK_EVERY = Duration.ofSeconds(10);
 
-  /** Longer than a proxy's retry delay, so that the restart of an archive does not count. */
+  /**
+   * How long deliveries must fail before a proxy counts as cut off. This exceeds the proxy's
+   * longest retry delay, so that it has time to reconnect to an archive that has restarted.
+   */
   private static final Duration CUT_OFF_AFTER = Duration.ofSeconds(15);
 
   private final RoleParts parts;
@@ -39,7 +42,7 @@ final class ProxyChoice {
   private final String volume;
   private final WlogState state;
 
-  /** When each proxy was first seen to fail at an archive that this server can reach. */
+  /** When each proxy was first found unable to deliver to an archive that is up. */
   private final Map<String, Long> failingNanos = new ConcurrentHashMap<>();
 
   private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
@@ -51,7 +54,7 @@ final class ProxyChoice {
     this.state = state;
   }
 
-  /** The volume's proxies, best first. One that is cut off is still better than none. */
+  /** The volume's proxies in the configured order, except that cut-off proxies come last. */
   List<String> proxies() {
     return records.shipping().proxies().stream()
         .sorted(Comparator.comparing(cutOff::contains))
@@ -112,7 +115,7 @@ final class ProxyChoice {
     try {
       return parts
           .servers()
-          .ask(proxy, new Command.ListVolumes(Optional.of(volume)), Reply.Volumes.class)
+          .ask(proxy, new Command.ListVolumes(volume), Reply.Volumes.class)
           .volumes()
           .stream()
           .flatMap(facts -> facts.spool().stream())

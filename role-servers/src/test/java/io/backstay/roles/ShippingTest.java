@@ -88,7 +88,7 @@ class ShippingTest {
     assertThat(delivery().diffs()).isZero();
   }
 
-  /** Rule X1: otherwise, the log would overflow although it could reach the archive. */
+  /** If the storage server kept using that proxy, the volume's log would overflow (rule X1). */
   @Test
   void theLogAvoidsAProxyThatIsCutOffFromTheArchive() throws Exception {
     begin(

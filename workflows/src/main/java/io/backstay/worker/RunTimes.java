@@ -118,7 +118,10 @@ final class RunTimes {
     return Optional.of(new Period(from, to));
   }
 
-  /** The period of the last round that became due between two times; empty if none did. */
+  /**
+   * The period that Temporal must backfill to start the schedule's latest run that was due after
+   * {@code from} and up to {@code to}. Empty if no run was due, or if the schedule is paused.
+   */
   static Optional<Period> dueBetween(ScheduleRecord schedule, Instant from, Instant to) {
     Instant due = lastDue(schedule.when(), to);
     return schedule.paused() || !due.isAfter(from)

@@ -99,8 +99,8 @@ public final class Schedules {
     temporal.create(record, RunTimes.missed(record, began, asked));
     LOG.info("schedule {} was added to Temporal", record.name());
 
-    // A schedule skips what became due before Temporal first processed it, which takes seconds on
-    // a server that has just started. Temporal describes it only after that.
+    // Temporal may take seconds to activate a new schedule, and skips any run that is due in that
+    // time. The query below blocks until the schedule is active, so we can backfill such a run.
     temporal.find(record.name());
     Optional<RunTimes.Period> skipped = RunTimes.dueBetween(record, asked, time.now());
     if (skipped.isPresent())
