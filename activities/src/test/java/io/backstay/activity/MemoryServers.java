@@ -424,6 +424,11 @@ public final class MemoryServers implements Servers {
     for (String archive : record.copies()) server(archive).volumes.replace(volume, record);
   }
 
+  /** The next point that is in transit reaches a0. */
+  public synchronized void deliver(String volume) {
+    server("a0").points.arrive(volume);
+  }
+
   public synchronized List<Point> points(String volume) {
     return server("a0").points.of(volume);
   }

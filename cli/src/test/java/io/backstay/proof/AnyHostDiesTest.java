@@ -99,6 +99,10 @@ class AnyHostDiesTest {
       asOperator("backup full " + volume);
     }
     timed("catalog add, killed again and again", () -> killedUntilDone("h1", "catalog add h2 h3"));
+    // The workers kept running while their hosts joined again, and must be able to renew these.
+    for (String host : NODES)
+      assertThat(on(host, "find /var/lib/backstay/group/certs -name '[cw]*.crt' ! -user backstay"))
+          .isEmpty();
     for (String host : NODES)
       on(host, "backstay notify set --command '(cat; echo) >>%s'".formatted(TOLD));
     awaitHealthy();
@@ -310,11 +314,12 @@ class AnyHostDiesTest {
   /** The commands keep waiting in the background, and write their exit codes to files. */
   private void startRuns() throws IOException, InterruptedException {
     String waiting =
-        "(set +e; backstay --dir /alice %2$s --rate-limit 400KiB/s; echo $? >/srv/%1$s.exit) &>/srv/%1$s.out &";
+        "(set +e; backstay --dir /alice -o json %2$s --rate-limit 400KiB/s; echo $? >/srv/%1$s.exit) &>/srv/%1$s.out &";
     on(
         DATA,
         "rm -f /srv/*.exit /srv/*.restored",
         fill("changed"),
+        fill("cancelled"),
         waiting.formatted("backup", "backup hash changed"),
         waiting.formatted("restore", "restore still --to h4:/srv/still.restored"));
     String slow =
@@ -337,8 +342,9 @@ class AnyHostDiesTest {
       // The command cannot learn the result of a run that finished just before a failover. The
       // comparisons below still check that the run succeeded.
       String output = on(DATA, "cat /srv/%s.out".formatted(run));
-      if (!output.contains("[outcome-unknown"))
-        assertThat(Files.readString(exit)).as(output).isEqualTo("0\n");
+      if (Files.readString(exit).equals("0\n")) continue;
+      JsonNode error = Cbor.json().readTree(output.lines().toList().getLast()).path("error");
+      assertThat(error.path("code").asText()).as(output).isEqualTo("outcome-unknown");
     }
     on(DATA, "cmp /srv/still /srv/still.restored");
     assertRestores("changed");

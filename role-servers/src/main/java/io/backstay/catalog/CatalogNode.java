@@ -419,7 +419,7 @@ public final class CatalogNode implements RoleService {
   public Reply answer(Peer peer, Command command)
       throws RefusedException, IOException, InterruptedException {
     if (command instanceof Command.ForNode) CommandRights.requireRole(peer, command);
-    if (peer.role() == Role.CATALOG && !peer.name().equals(name)) peers.noteAsked();
+    if (peer.role() == Role.CATALOG && !peer.name().equals(name)) peers.noteAsked(peer.name());
     return switch (command) {
       case Command.DescribeNode(boolean details) -> facts(details);
       case Command.RaftCall call -> deliver(peer.name(), call);

@@ -45,7 +45,7 @@ final class FormerCatalog {
     } catch (RefusedException e) {
       throw new IOException(
           "cannot start the catalog from the copy in %s: %s"
-              .formatted(directory.description(), e.refusal()),
+              .formatted(directory.description(), e.getMessage()),
           e);
     }
     History history = records.mark().history().fork(records.mark().revision(), time.random());

@@ -38,7 +38,7 @@ final class NodeWatch {
   private final Set<String> asking = ConcurrentHashMap.newKeySet();
   private final Map<String, Semaphore> unanswered = new ConcurrentHashMap<>();
   private final long begunNanos;
-  private volatile long askedNanos;
+  private final Map<String, Long> askedNanos = new ConcurrentHashMap<>();
 
   /**
    * @param offset how far the node's clock is ahead of ours
@@ -50,7 +50,6 @@ final class NodeWatch {
     this.site = site;
     this.time = time;
     this.begunNanos = time.nanos();
-    this.askedNanos = begunNanos;
   }
 
   Reply ask(String server, Command command, Duration limit)
@@ -155,13 +154,22 @@ final class NodeWatch {
   }
 
   /** Notes that another node has reached this one. */
-  void noteAsked() {
-    askedNanos = time.nanos();
+  void noteAsked(String by) {
+    askedNanos.put(by, time.nanos());
+  }
+
+  private boolean hasAsked(String node) {
+    return time.nanos() - askedNanos.getOrDefault(node, begunNanos) <= FRESH.toNanos();
   }
 
   /** Whether this node reaches others, but none of them reaches it, as behind a firewall. */
   boolean isUnreachable() {
-    return time.nanos() - askedNanos > FRESH.toNanos() && !answering().isEmpty();
+    return others().stream().noneMatch(this::hasAsked) && !answering().isEmpty();
+  }
+
+  /** Whether that node answers this one, but does not reach it. */
+  boolean cannotConnect(String node) {
+    return fresh(node).isPresent() && !hasAsked(node);
   }
 
   boolean isOwnClockWrong() {

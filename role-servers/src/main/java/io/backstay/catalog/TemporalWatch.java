@@ -65,15 +65,14 @@ final class TemporalWatch {
             : workers.values().stream()
                 .anyMatch(
                     facts -> !facts.isCutOff() && facts.generation().orElse(0L) == generation);
-    if (serves && !peers.isClockWrong(active.node()))
-      dueNanos = time.nanos() + OUTAGE_MAX.toNanos();
+    if (serves && isFit(active.node())) dueNanos = time.nanos() + OUTAGE_MAX.toNanos();
     if (time.nanos() - dueNanos < 0) return Optional.empty();
 
     // A move helps only if the new host has a worker. Taking the nodes in turn gets past a host on
     // which Temporal cannot start.
     return group.nodes().stream()
         .filter(node -> !node.name().equals(active.node()) && candidates.contains(node.name()))
-        .filter(node -> !peers.isClockWrong(node.name()))
+        .filter(node -> isFit(node.name()))
         .filter(
             node -> workers.keySet().stream().anyMatch(worker -> worker.node().equals(node.node())))
         .map(ServerRecord::name)
@@ -81,6 +80,11 @@ final class TemporalWatch {
             Comparator.comparing((String name) -> name.compareTo(active.node()) < 0)
                 .thenComparing(Comparator.naturalOrder()))
         .map(active::movedTo);
+  }
+
+  /** On a host that cannot open connections, the worker would take tasks and fail them all. */
+  private boolean isFit(String node) {
+    return !peers.isClockWrong(node) && !peers.cannotConnect(node);
   }
 
   private Map<ServerRecord, Reply.WorkerFacts> askWorkers(Membership group)

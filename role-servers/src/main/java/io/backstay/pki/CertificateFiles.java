@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
@@ -77,15 +78,18 @@ public record CertificateFiles(Path certificate, Path key) {
    * Replaces a file atomically: a crash leaves either the complete old file or the complete new
    * one. Certificates are world-readable; keys are readable only by their owner.
    */
-  static void publish(Path file, byte[] content) throws IOException {
+  public static void publish(Path file, byte[] content) throws IOException {
     Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
-    String mode = file.toString().endsWith(CERTIFICATE) ? "rw-r--r--" : "rw-------";
+    Set<PosixFilePermission> mode =
+        PosixFilePermissions.fromString(
+            file.toString().endsWith(CERTIFICATE) ? "rw-r--r--" : "rw-------");
     Files.deleteIfExists(temporary);
     try (FileChannel out =
         FileChannel.open(
             temporary,
             Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode)))) {
+            PosixFilePermissions.asFileAttribute(mode))) {
+      Files.setPosixFilePermissions(temporary, mode); // regardless of the umask
       ByteBuffer rest = ByteBuffer.wrap(content);
       while (rest.hasRemaining()) out.write(rest);
       out.force(true);

@@ -18,6 +18,7 @@ import io.backstay.twin.Brief;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
+import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -392,11 +393,20 @@ class ReplicationTest extends TwoArchives {
           if (said instanceof Message.ImageResume && images[0]++ == 0) write();
         };
     done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 9);
+    // Until a1 has deleted the diffs that precede this image, a replica could still use them.
+    LoggedSource.await(() -> diffsAtTheOtherArchive() == 0);
     assertThat(replicas()).isEmpty();
     replicated();
     assertThat(images[0]).isBetween(3, 7);
     assertThat(gids(replicas())).contains(group.points().getLast().gid());
     assertReplicasAreRight();
+  }
+
+  private long diffsAtTheOtherArchive() throws Exception {
+    var volumes =
+        (Reply.Volumes)
+            group.otherArchive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return volumes.volumes().getFirst().archive().orElseThrow().chain().orElseThrow().diffs();
   }
 
   private void write() {

@@ -23,9 +23,14 @@ public final class RunProblems {
   /** The problems reported by the workers. All workers see the same runs. */
   public static List<Problem> of(SortedMap<String, Reply.WorkerFacts> workers) {
     List<Problem> problems = new ArrayList<>();
+    // If no worker reaches Temporal, the finding is about Temporal.
+    boolean isTemporalUp = workers.values().stream().anyMatch(facts -> !facts.isCutOff());
     workers.forEach((worker, facts) ->
         facts
             .trouble()
+            .or(() ->
+                Optional.of("it cannot reach Temporal, although another worker can; see its log")
+                    .filter(_ -> isTemporalUp && facts.isCutOff()))
             .ifPresent(trouble ->
                 problems.add(
                     new Problem(

@@ -42,6 +42,7 @@ class InterruptionTest {
   /** Trials that once failed. */
   private static final Set<String> PINNED =
       Set.of(
+          "recover-emptied-AFTER-10",
           "undelete-loss-BEFORE-2",
           "undelete-loss-AFTER-2",
           "undelete-terminate-BEFORE-7",
@@ -299,6 +300,8 @@ class InterruptionTest {
       open.reconcile();
       // A restarted drain has nothing to do once the record is written, and so tells no server.
       if (attempt.name.startsWith("drain")) next.servers.spreadRecord("log0");
+      // Unlike a real archive, the twin does not tell a recovery that a point is in transit.
+      if (attempt.scenario.equals(Scenario.RECOVER)) next.servers.deliver("log0");
       attempt.assertDone(outcome);
     }
     if (!hasChildren) attempt.assertNothingWasCancelled();

@@ -8,7 +8,6 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.Failure;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.LinuxMounts;
-import io.backstay.device.SmallFile;
 import io.backstay.device.Tools;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.DiskOptions;
@@ -33,6 +32,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.CertificateRequest;
 import io.backstay.server.OperatorKeys;
 import java.io.BufferedReader;
@@ -301,14 +301,14 @@ public final class JoinCommand extends ShellCommand {
       throws IOException {
     for (Path directory : List.of(layout.authority(), layout.operator()))
       Files.createDirectories(directory);
-    SmallFile.replace(layout.authority().resolve("ca.crt"), bytes(welcome.authority()));
+    CertificateFiles.publish(layout.authority().resolve("ca.crt"), bytes(welcome.authority()));
     if (welcome.cluster().isPresent())
-      SmallFile.replace(layout.clusterAuthority(), bytes(welcome.cluster().get()));
+      CertificateFiles.publish(layout.clusterAuthority(), bytes(welcome.cluster().get()));
     for (ServerRecord server : welcome.own())
       new OperatorKeys(FileDirectory.at(layout.serverDirectory(server.name())))
           .write(welcome.operators());
     for (var certificate : welcome.certificates().entrySet())
-      SmallFile.replace(
+      CertificateFiles.publish(
           layout.certificates().resolve(Names.require("server", certificate.getKey()) + ".crt"),
           bytes(certificate.getValue()));
     // List existing servers first, because commands on this host use the first server's

@@ -3,6 +3,7 @@ package io.backstay.host.group;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.server.OperatorKeys;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -144,6 +145,8 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
       if (isGateway(server)) new GatewayUser(layout).adopt(server);
       else paths.add(layout.ownLogs(server));
     for (Path directory : paths) Files.createDirectories(directory);
+    // A repeated 'join' replaces these files for servers that keep running.
+    for (String server : servers) if (!isGateway(server)) paths.addAll(credentials(server));
     share(uses.getParent(), ENTERED);
     give(paths);
     share(layout.directory(), ENTERED);
@@ -193,11 +196,7 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
     boolean wasOwned = Files.exists(directory) && Files.getOwner(directory).getName().equals(NAME);
     if (!isOwned && !wasOwned) return member.command();
     List<Path> files = new ArrayList<>(List.of(directory.toRealPath(), layout.ownLogs(name)));
-    for (String ending : List.of(".crt", ".key", "-signing.crt", "-signing.key"))
-      files.add(layout.certificates().resolve(name + ending));
-    // A node renews Temporal's certificate, even while Temporal runs on another host.
-    if (servers.contains(Member.TEMPORAL) && name.equals(group.ownNode().orElseThrow().name()))
-      files.add(layout.certificates().resolve(Member.TEMPORAL + ".crt"));
+    files.addAll(credentials(name));
     files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
     give(isOwned ? NAME : ROOT, files);
     if (!isOwned) return member.command();
@@ -206,6 +205,19 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
       if (Files.exists(file)) share(file, READ_BY_GROUP);
     }
     return as(name, member.command());
+  }
+
+  /** The files that a server reads and replaces while it runs, and that root also writes. */
+  private List<Path> credentials(String name) {
+    List<Path> files = new ArrayList<>();
+    files.add(layout.serverDirectory(name).resolve(OperatorKeys.FILE));
+    for (String ending : List.of(".crt", ".key", "-signing.crt", "-signing.key"))
+      files.add(layout.certificates().resolve(name + ending));
+    // A node renews Temporal's certificate, even while Temporal runs on another host.
+    if (servers.contains(Member.TEMPORAL) && name.equals(group.ownNode().orElseThrow().name()))
+      files.add(layout.certificates().resolve(Member.TEMPORAL + ".crt"));
+    files.removeIf(file -> !Files.exists(file, LinkOption.NOFOLLOW_LINKS));
+    return files;
   }
 
   private boolean isGateway(String server) {

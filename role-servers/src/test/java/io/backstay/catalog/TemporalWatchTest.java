@@ -1,0 +1,141 @@
+package io.backstay.catalog;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ActiveHost;
+import io.backstay.model.Bytes;
+import io.backstay.model.NodeList;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import io.backstay.wire.Command;
+import io.backstay.wire.Membership;
+import io.backstay.wire.NodeFacts;
+import io.backstay.wire.Reply;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** When the leader, c0, takes the active role away from the host of c1 (rule C12). */
+class TemporalWatchTest {
+  private static final List<String> NODES = List.of("c0", "c1", "c2");
+  private static final ActiveHost ACTIVE = new ActiveHost("c1", 1, Optional.empty());
+
+  private final Membership group =
+      new Membership(
+          Stream.of(0, 1, 2)
+              .flatMap(host ->
+                  Stream.of(server("c", Role.CATALOG, host), server("w", Role.WORKER, host)))
+              .toList(),
+          Optional.of(
+              NodeList.of("g", node("c0"))
+                  .next(3, "c0", NODES.stream().map(TemporalWatchTest::node).toList())),
+          Optional.of(ACTIVE));
+
+  private volatile long nowNanos;
+  private volatile boolean isTemporalUp = true;
+
+  private final Time time =
+      new OtherTime(Time.system()) {
+        @Override
+        public long nanos() {
+          return nowNanos;
+        }
+      };
+
+  private final NodeWatch peers = new NodeWatch("c0", new Site(), time);
+  private final TemporalWatch watch = new TemporalWatch(peers, time);
+
+  @Test
+  void theRoleStaysWhileTemporalServes() throws Exception {
+    assertThat(after(120, "c1", "c2")).isEmpty();
+  }
+
+  @Test
+  void theRoleMovesAfterAnOutageOfThirtySeconds() throws Exception {
+    isTemporalUp = false;
+    assertThat(after(29, "c1", "c2")).isEmpty();
+    assertThat(after(2, "c1", "c2")).contains(ACTIVE.movedTo("c2"));
+  }
+
+  @Test
+  void theRoleLeavesAHostThatAnswersButCannotOpenConnections() throws Exception {
+    assertThat(after(40, "c2")).contains(ACTIVE.movedTo("c2"));
+  }
+
+  @Test
+  void theRoleSkipsAHostThatCannotOpenConnections() throws Exception {
+    isTemporalUp = false;
+    assertThat(after(40, "c1")).contains(ACTIVE.movedTo("c0"));
+  }
+
+  /** The decision after this time, in which all nodes answer, and these also reach the leader. */
+  private Optional<ActiveHost> after(int seconds, String... asking) throws InterruptedException {
+    Optional<ActiveHost> decision = Optional.empty();
+    for (int second = 0; second < seconds; second++) {
+      nowNanos += Duration.ofSeconds(1).toNanos();
+      for (String node : List.of("c1", "c2")) peers.describe(node);
+      for (String node : asking) peers.noteAsked(node);
+      decision = watch.look(group, 1, Set.copyOf(NODES));
+    }
+    return decision;
+  }
+
+  private static ServerRecord server(String letter, Role role, int host) {
+    return new ServerRecord(letter + host, role, "h" + host, "h%d:1".formatted(host), "");
+  }
+
+  private static NodeList.Node node(String name) {
+    return new NodeList.Node(name, false, "key of " + name, "");
+  }
+
+  private final class Site implements NodeSite {
+    @Override
+    public Membership membership() {
+      return group;
+    }
+
+    @Override
+    public Reply ask(ServerRecord server, Command command, Duration limit) {
+      if (server.role() == Role.WORKER)
+        return new Reply.WorkerFacts(
+            Optional.empty(), List.of(), !isTemporalUp, Optional.empty(), Optional.of(1L));
+      return new NodeFacts(
+          server.name(),
+          NodeFacts.State.FOLLOWER,
+          Optional.empty(),
+          Optional.empty(),
+          1,
+          0,
+          0,
+          Optional.of("c0"),
+          List.of(),
+          List.of(),
+          false,
+          List.of(),
+          Optional.empty(),
+          time.now(),
+          Optional.empty(),
+          Optional.empty());
+    }
+
+    @Override
+    public boolean notifies() {
+      return true;
+    }
+
+    @Override
+    public int operators() {
+      return 1;
+    }
+
+    @Override
+    public Optional<Bytes> temporalCertificate() {
+      return Optional.empty();
+    }
+  }
+}
