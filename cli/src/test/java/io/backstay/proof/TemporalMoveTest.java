@@ -72,7 +72,7 @@ class TemporalMoveTest {
   }
 
   @Test
-  void runningWorkFinishesOnTheOldServerAndLaterRunsSurviveACrashOfTheNewOne() throws Exception {
+  void aRunAndItsCommandFollowTheMoveAndLaterRunsSurviveACrashOfTheNewServer() throws Exception {
     try (LiveGroup group = LiveGroup.launched(directory.resolve("group"))) {
       String address = configure(group.directory().resolve("ca/ca.crt"));
       Process server = serve();
@@ -89,7 +89,7 @@ class TemporalMoveTest {
         assertThat(found.path(2).path("next").asText())
             .contains("temporal operator namespace create --namespace backstay-g");
 
-        LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "16MiB/s");
+        LiveGroup.Running last = group.start("backup", "full", "vol0", "--rate-limit", "1MiB/s");
         Transfers.awaitBackedUp(group, "vol0", 1);
         group.succeed(line(there, "temporal", "move", "--encrypt"));
         assertThat(last.await().exit()).isZero();

@@ -1,5 +1,6 @@
 package io.backstay.host.connection;
 
+import io.backstay.model.ActiveHost;
 import io.backstay.authority.Signer;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.Connection;
@@ -180,14 +181,30 @@ public final class GroupConnection implements Group.Opening, Closeable {
 
     @Override
     public boolean isReplicated() {
-      synchronized (GroupConnection.this) {
-        return servers.map(RemoteServers::membership).filter(Membership::isReplicated).isPresent();
-      }
+      return membership().isReplicated();
     }
 
     @Override
     public Runs runs() throws UnreachableException {
-      return GroupConnection.this.runs(file);
+      return GroupConnection.this.runs(afterMove());
+    }
+
+    /** 'temporal move' rewrites the group's file, perhaps while this command waits for a run. */
+    private GroupFile afterMove() {
+      Optional<String> named = membership().active().flatMap(ActiveHost::external);
+      if (named.isEmpty() || named.equals(file.temporal().external())) return file;
+      try {
+        GroupFile present = GroupFile.read(layout);
+        return named.equals(present.temporal().external()) ? present : file;
+      } catch (IOException e) {
+        return file;
+      }
+    }
+
+    private Membership membership() {
+      synchronized (GroupConnection.this) {
+        return servers.map(RemoteServers::membership).orElse(Membership.UNKNOWN);
+      }
     }
 
     @Override
