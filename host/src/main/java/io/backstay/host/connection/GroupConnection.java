@@ -1,6 +1,5 @@
 package io.backstay.host.connection;
 
-import io.backstay.model.ActiveHost;
 import io.backstay.authority.Signer;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.Connection;
@@ -13,6 +12,7 @@ import io.backstay.host.group.Layout;
 import io.backstay.host.group.OperatorFiles;
 import io.backstay.host.group.Version;
 import io.backstay.host.supervisor.Group;
+import io.backstay.model.ActiveHost;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
