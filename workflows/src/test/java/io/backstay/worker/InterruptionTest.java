@@ -42,6 +42,7 @@ class InterruptionTest {
   /** Trials that once failed. */
   private static final Set<String> PINNED =
       Set.of(
+          "drain-emptied-AFTER-67",
           "recover-emptied-AFTER-10",
           "undelete-loss-BEFORE-2",
           "undelete-loss-AFTER-2",
@@ -291,6 +292,9 @@ class InterruptionTest {
     OpenRuns open = next.openRuns();
     open.releaseOrphans();
     open.reconcile();
+    // Real servers learn records from the catalog, so a restarted drain need not tell them again.
+    if (attempt.name.startsWith("drain"))
+      List.of("log0", "vol0").forEach(next.servers::spreadRecord);
     next.startRecordingWorker();
     if (hasEnded) {
       assertThat(next.runs.last(lost.run().workflowId())).as(attempt.name).isEmpty();
@@ -298,8 +302,7 @@ class InterruptionTest {
     } else {
       Outcome outcome = next.awaitRestarted(lost);
       open.reconcile();
-      // A restarted drain has nothing to do once the record is written, and so tells no server.
-      if (attempt.name.startsWith("drain")) next.servers.spreadRecord("log0");
+
       // Unlike a real archive, the twin does not tell a recovery that a point is in transit.
       if (attempt.scenario.equals(Scenario.RECOVER)) next.servers.deliver("log0");
       attempt.assertDone(outcome);
