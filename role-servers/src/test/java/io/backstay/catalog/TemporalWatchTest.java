@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -36,14 +37,14 @@ class TemporalWatchTest {
                   .next(3, "c0", NODES.stream().map(TemporalWatchTest::node).toList())),
           Optional.of(ACTIVE));
 
-  private volatile long nowNanos;
+  private final AtomicLong nowNanos = new AtomicLong();
   private volatile boolean isTemporalUp = true;
 
   private final Time time =
       new OtherTime(Time.system()) {
         @Override
         public long nanos() {
-          return nowNanos;
+          return nowNanos.get();
         }
       };
 
@@ -77,7 +78,7 @@ class TemporalWatchTest {
   private Optional<ActiveHost> after(int seconds, String... asking) throws InterruptedException {
     Optional<ActiveHost> decision = Optional.empty();
     for (int second = 0; second < seconds; second++) {
-      nowNanos += Duration.ofSeconds(1).toNanos();
+      nowNanos.addAndGet(Duration.ofSeconds(1).toNanos());
       for (String node : List.of("c1", "c2")) peers.describe(node);
       for (String node : asking) peers.noteAsked(node);
       decision = watch.look(group, 1, Set.copyOf(NODES));
