@@ -424,7 +424,7 @@ public final class MemoryServers implements Servers {
     for (String archive : record.copies()) server(archive).volumes.replace(volume, record);
   }
 
-  /** The next point that is in transit reaches a0. */
+  /** Lets the archive a0 receive the volume's next restore point, if one is on its way. */
   public synchronized void deliver(String volume) {
     server("a0").points.arrive(volume);
   }

@@ -99,7 +99,7 @@ class AnyHostDiesTest {
       asOperator("backup full " + volume);
     }
     timed("catalog add, killed again and again", () -> killedUntilDone("h1", "catalog add h2 h3"));
-    // The workers kept running while their hosts joined again, and must be able to renew these.
+    // 'catalog add' rewrites certificates as root. Servers must still own them to renew them.
     for (String host : NODES)
       assertThat(on(host, "find /var/lib/backstay/group/certs -name '[cw]*.crt' ! -user backstay"))
           .isEmpty();

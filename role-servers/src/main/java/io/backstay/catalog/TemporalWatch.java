@@ -82,7 +82,10 @@ final class TemporalWatch {
         .map(active::movedTo);
   }
 
-  /** On a host that cannot open connections, the worker would take tasks and fail them all. */
+  /**
+   * Whether the node's host may run Temporal. It must be able to connect to other hosts, or its
+   * worker would take tasks from the local Temporal server that it cannot carry out.
+   */
   private boolean isFit(String node) {
     return !peers.isClockWrong(node) && !peers.cannotConnect(node);
   }

@@ -3,7 +3,6 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.FileDirectory;
-import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.NodeList;
 import io.backstay.model.RefusedException;
@@ -153,7 +152,7 @@ final class Nodes implements AutoCloseable {
     awaitSameState(names);
   }
 
-  private static NodeList.Node node(String name) {
+  static NodeList.Node node(String name) {
     return new NodeList.Node(name, false, "key of " + name, "");
   }
 
@@ -271,7 +270,7 @@ final class Nodes implements AutoCloseable {
     List.copyOf(running.keySet()).forEach(this::stop);
   }
 
-  private final class Site implements NodeSite {
+  private final class Site extends TestSite {
     private final String name;
 
     Site(String name) {
@@ -294,21 +293,6 @@ final class Nodes implements AutoCloseable {
       } catch (IOException e) {
         throw new UnreachableException(e.getMessage(), e);
       }
-    }
-
-    @Override
-    public boolean notifies() {
-      return true;
-    }
-
-    @Override
-    public int operators() {
-      return 1;
-    }
-
-    @Override
-    public Optional<Bytes> temporalCertificate() {
-      return Optional.empty();
     }
   }
 }

@@ -3,25 +3,23 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ActiveHost;
-import io.backstay.model.Bytes;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.seam.OtherTime;
-import io.backstay.seam.Time;
+import io.backstay.twin.ManualTime;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeFacts;
 import io.backstay.wire.Reply;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** When the leader, c0, takes the active role away from the host of c1 (rule C12). */
+/** Tests when the catalog's leader (c0) moves Temporal off the host of node c1 (rule C12). */
 class TemporalWatchTest {
   private static final List<String> NODES = List.of("c0", "c1", "c2");
   private static final ActiveHost ACTIVE = new ActiveHost("c1", 1, Optional.empty());
@@ -33,20 +31,13 @@ class TemporalWatchTest {
                   Stream.of(server("c", Role.CATALOG, host), server("w", Role.WORKER, host)))
               .toList(),
           Optional.of(
-              NodeList.of("g", node("c0"))
-                  .next(3, "c0", NODES.stream().map(TemporalWatchTest::node).toList())),
+              NodeList.of("g", Nodes.node("c0"))
+                  .next(3, "c0", NODES.stream().map(Nodes::node).toList())),
           Optional.of(ACTIVE));
 
-  private final AtomicLong nowNanos = new AtomicLong();
   private volatile boolean isTemporalUp = true;
 
-  private final Time time =
-      new OtherTime(Time.system()) {
-        @Override
-        public long nanos() {
-          return nowNanos.get();
-        }
-      };
+  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
 
   private final NodeWatch peers = new NodeWatch("c0", new Site(), time);
   private final TemporalWatch watch = new TemporalWatch(peers, time);
@@ -74,11 +65,15 @@ class TemporalWatchTest {
     assertThat(after(40, "c1")).contains(ACTIVE.movedTo("c0"));
   }
 
-  /** The decision after this time, in which all nodes answer, and these also reach the leader. */
+  /**
+   * Lets time pass while every node answers the leader, and returns the leader's last decision.
+   *
+   * @param asking the nodes that can also open connections to the leader
+   */
   private Optional<ActiveHost> after(int seconds, String... asking) throws InterruptedException {
     Optional<ActiveHost> decision = Optional.empty();
     for (int second = 0; second < seconds; second++) {
-      nowNanos.addAndGet(Duration.ofSeconds(1).toNanos());
+      time.advance(Duration.ofSeconds(1));
       for (String node : List.of("c1", "c2")) peers.describe(node);
       for (String node : asking) peers.noteAsked(node);
       decision = watch.look(group, 1, Set.copyOf(NODES));
@@ -90,11 +85,7 @@ class TemporalWatchTest {
     return new ServerRecord(letter + host, role, "h" + host, "h%d:1".formatted(host), "");
   }
 
-  private static NodeList.Node node(String name) {
-    return new NodeList.Node(name, false, "key of " + name, "");
-  }
-
-  private final class Site implements NodeSite {
+  private final class Site extends TestSite {
     @Override
     public Membership membership() {
       return group;
@@ -122,21 +113,6 @@ class TemporalWatchTest {
           time.now(),
           Optional.empty(),
           Optional.empty());
-    }
-
-    @Override
-    public boolean notifies() {
-      return true;
-    }
-
-    @Override
-    public int operators() {
-      return 1;
-    }
-
-    @Override
-    public Optional<Bytes> temporalCertificate() {
-      return Optional.empty();
     }
   }
 }

@@ -18,7 +18,6 @@ import io.backstay.twin.Brief;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Message;
-import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -393,7 +392,8 @@ class ReplicationTest extends TwoArchives {
           if (said instanceof Message.ImageResume && images[0]++ == 0) write();
         };
     done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 9);
-    // Until a1 has deleted the diffs that precede this image, a replica could still use them.
+    // After a full backup, a1 deletes its older diffs in the background. The replication must not
+    // find them, or it would use them instead of sending images.
     LoggedSource.await(() -> diffsAtTheOtherArchive() == 0);
     assertThat(replicas()).isEmpty();
     replicated();
@@ -403,10 +403,7 @@ class ReplicationTest extends TwoArchives {
   }
 
   private long diffsAtTheOtherArchive() throws Exception {
-    var volumes =
-        (Reply.Volumes)
-            group.otherArchive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    return volumes.volumes().getFirst().archive().orElseThrow().chain().orElseThrow().diffs();
+    return volumeAt(group.otherArchive).archive().orElseThrow().chain().orElseThrow().diffs();
   }
 
   private void write() {

@@ -51,9 +51,13 @@ abstract class TwoArchives {
     return time;
   }
 
-  static long recordVersion(TwinGroup.Server server) throws Exception {
+  static Reply.VolumeFacts volumeAt(TwinGroup.Server server) throws Exception {
     Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    return ((Reply.Volumes) reply).volumes().getFirst().recordVersion();
+    return ((Reply.Volumes) reply).volumes().getFirst();
+  }
+
+  static long recordVersion(TwinGroup.Server server) throws Exception {
+    return volumeAt(server).recordVersion();
   }
 
   @AfterEach
@@ -85,8 +89,7 @@ abstract class TwoArchives {
   }
 
   int spooled() throws Exception {
-    Reply reply = group.proxy.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
-    return ((Reply.Volumes) reply).volumes().getFirst().spool().orElseThrow().diffs();
+    return volumeAt(group.proxy).spool().orElseThrow().diffs();
   }
 
   WorkResult done(TwinGroup.Server server, Work work, long epoch) throws Exception {

@@ -23,14 +23,10 @@ public final class RunProblems {
   /** The problems reported by the workers. All workers see the same runs. */
   public static List<Problem> of(SortedMap<String, Reply.WorkerFacts> workers) {
     List<Problem> problems = new ArrayList<>();
-    // If no worker reaches Temporal, the finding is about Temporal.
+    // If no worker reaches Temporal, the outage is reported once, and not for each worker.
     boolean isTemporalUp = workers.values().stream().anyMatch(facts -> !facts.isCutOff());
     workers.forEach((worker, facts) ->
-        facts
-            .trouble()
-            .or(() ->
-                Optional.of("it cannot reach Temporal, although another worker can; see its log")
-                    .filter(_ -> isTemporalUp && facts.isCutOff()))
+        trouble(facts, isTemporalUp)
             .ifPresent(trouble ->
                 problems.add(
                     new Problem(
@@ -44,6 +40,12 @@ public final class RunProblems {
         .findFirst()
         .ifPresent(one -> problems.addAll(ofRuns(one.getKey(), one.getValue())));
     return problems;
+  }
+
+  private static Optional<String> trouble(Reply.WorkerFacts facts, boolean isTemporalUp) {
+    if (facts.trouble().isEmpty() && facts.isCutOff() && isTemporalUp)
+      return Optional.of("it cannot reach Temporal, although another worker can; see its log");
+    return facts.trouble();
   }
 
   private static List<Problem> ofRuns(String worker, Reply.WorkerFacts facts) {

@@ -292,7 +292,8 @@ class InterruptionTest {
     OpenRuns open = next.openRuns();
     open.releaseOrphans();
     open.reconcile();
-    // Real servers learn records from the catalog, so a restarted drain need not tell them again.
+    // Real servers fetch changed volume records from the catalog, and a restarted drain relies on
+    // that. The in-memory servers do not, so the test passes the records on.
     if (attempt.name.startsWith("drain"))
       List.of("log0", "vol0").forEach(next.servers::spreadRecord);
     next.startRecordingWorker();
@@ -302,8 +303,8 @@ class InterruptionTest {
     } else {
       Outcome outcome = next.awaitRestarted(lost);
       open.reconcile();
-
-      // Unlike a real archive, the twin does not tell a recovery that a point is in transit.
+      // A recovery waits for a restore point that is still on its way to the archive. The in-memory
+      // servers do not report such a point, so the test delivers it.
       if (attempt.scenario.equals(Scenario.RECOVER)) next.servers.deliver("log0");
       attempt.assertDone(outcome);
     }

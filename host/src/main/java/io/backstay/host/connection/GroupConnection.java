@@ -189,7 +189,10 @@ public final class GroupConnection implements Group.Opening, Closeable {
       return GroupConnection.this.runs(afterMove());
     }
 
-    /** 'temporal move' rewrites the group's file, perhaps while this command waits for a run. */
+    /**
+     * The group's configuration, read again if 'temporal move' has switched the group to another
+     * Temporal server since this command started.
+     */
     private GroupFile afterMove() {
       Optional<String> named = membership().active().flatMap(ActiveHost::external);
       if (named.isEmpty() || named.equals(file.temporal().external())) return file;

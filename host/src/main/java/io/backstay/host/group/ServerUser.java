@@ -145,7 +145,8 @@ public record ServerUser(Layout layout, GroupFile group, Set<String> servers) {
       if (isGateway(server)) new GatewayUser(layout).adopt(server);
       else paths.add(layout.ownLogs(server));
     for (Path directory : paths) Files.createDirectories(directory);
-    // A repeated 'join' replaces these files for servers that keep running.
+    // 'join' rewrites these files as root, even for servers that are running. Those servers are not
+    // restarted, so they get their files back here.
     for (String server : servers) if (!isGateway(server)) paths.addAll(credentials(server));
     share(uses.getParent(), ENTERED);
     give(paths);

@@ -1,0 +1,22 @@
+package io.backstay.catalog;
+
+import io.backstay.model.Bytes;
+import java.util.Optional;
+
+/** A host that is set up correctly. Subclasses supply the group and the answers of its servers. */
+abstract class TestSite implements NodeSite {
+  @Override
+  public boolean notifies() {
+    return true;
+  }
+
+  @Override
+  public int operators() {
+    return 1;
+  }
+
+  @Override
+  public Optional<Bytes> temporalCertificate() {
+    return Optional.empty();
+  }
+}
