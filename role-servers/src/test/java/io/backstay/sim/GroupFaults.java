@@ -228,6 +228,8 @@ public abstract class GroupFaults implements Chaos.Striker {
     group.wire().delay(Duration.ZERO);
     for (String one : names()) for (String other : names()) group.wire().heal(one, other);
     group.nodes().forEach(this::heal);
+    for (SimulatedServer server : group.servers())
+      server.process().ifPresent(group.scheduler()::resume);
   }
 
   private List<String> names() {

@@ -212,6 +212,11 @@ public final class SeededScheduler {
     at(nanos + pauseNanos, () -> {});
   }
 
+  /** Ends the pause of the process, if it is paused. */
+  public void resume(SimulatedProcess process) {
+    process.pauseUntil(Math.min(nanos, process.pausedUntilNanos()));
+  }
+
   /**
    * Lets one thread run until it waits, or moves the time forward. Returns false if there are no
    * more events.
