@@ -11,14 +11,15 @@ import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/** Atomically replaces small files in the group's directory. Only their owner can read them. */
+/** Atomically replaces small files. By default, only their owner can read them. */
 public final class SmallFile {
   private static final Set<StandardOpenOption> NEW =
       Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-  private static final FileAttribute<?> OWNER_ONLY =
+  private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
   private SmallFile() {}
@@ -66,9 +67,20 @@ public final class SmallFile {
    * temporary file, fsyncs it, renames it and fsyncs the directory.
    */
   public static void replace(Path file, byte[] content) throws IOException {
+    replace(file, content, OWNER_ONLY.value());
+  }
+
+  /**
+   * Like {@link #replace(Path, byte[])}, but with the given permissions, regardless of the umask.
+   */
+  public static void replace(Path file, byte[] content, Set<PosixFilePermission> mode)
+      throws IOException {
+    // The name includes the pid: in a sticky directory, we may be unable to delete what another
+    // user's killed process has left.
     Path fresh = file.resolveSibling(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
     Files.deleteIfExists(fresh); // an existing file could be another user's link
     try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+      if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
       write(channel, content);
     }
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);

@@ -2,22 +2,17 @@ package io.backstay.pki;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
+import io.backstay.device.SmallFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.util.Objects;
-import java.util.Set;
 
 /**
  * The files of a certificate and its key.
@@ -79,25 +74,7 @@ public record CertificateFiles(Path certificate, Path key) {
    * one. Certificates are world-readable; keys are readable only by their owner.
    */
   public static void publish(Path file, byte[] content) throws IOException {
-    Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
-    Set<PosixFilePermission> mode =
-        PosixFilePermissions.fromString(
-            file.toString().endsWith(CERTIFICATE) ? "rw-r--r--" : "rw-------");
-    Files.deleteIfExists(temporary);
-    try (FileChannel out =
-        FileChannel.open(
-            temporary,
-            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(mode))) {
-      Files.setPosixFilePermissions(temporary, mode); // regardless of the umask
-      ByteBuffer rest = ByteBuffer.wrap(content);
-      while (rest.hasRemaining()) out.write(rest);
-      out.force(true);
-    }
-    Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-    Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent(), "directory");
-    try (FileChannel parent = FileChannel.open(directory, StandardOpenOption.READ)) {
-      parent.force(true);
-    }
+    String mode = file.toString().endsWith(CERTIFICATE) ? "rw-r--r--" : "rw-------";
+    SmallFile.replace(file, content, PosixFilePermissions.fromString(mode));
   }
 }

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -102,6 +103,18 @@ class CertificateAuthorityTest {
         .containsExactlyElementsOf(old.getSubjectAlternativeNames());
     assertThat(renewed.getExtendedKeyUsage()).isEqualTo(old.getExtendedKeyUsage());
     assertThat(CertificateAuthority.daysLeft(renewed, later)).isEqualTo(366);
+  }
+
+  /**
+   * In a sticky directory, the temporary file of another user's killed process cannot be deleted.
+   */
+  @Test
+  void aLeftoverThatCannotBeDeletedDoesNotPreventRenewal() throws Exception {
+    Path certificate = ca(NOON).issue("a0", Role.ARCHIVE, directory).certificate();
+    Files.createDirectories(Path.of(certificate + ".tmp", "undeletable"));
+    assertThat(at(NOON.plus(Duration.ofDays(183))).renewIfHalfOver(certificate)).isTrue();
+    assertThat(Files.getPosixFilePermissions(certificate))
+        .contains(PosixFilePermission.OTHERS_READ);
   }
 
   @Test
