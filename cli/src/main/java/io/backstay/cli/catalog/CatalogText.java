@@ -46,7 +46,7 @@ public final class CatalogText {
             .map(name -> status.term() == 0 ? name : "%s (term %d)".formatted(name, status.term()))
             .orElse("none; see: backstay doctor");
     if (status.isChanging())
-      troubles.append("%n! a change of the voters is in progress".formatted());
+      troubles.append("%n! a change of the members is in progress".formatted());
     String advice =
         status.isReplicated()
             ? ""

@@ -117,7 +117,7 @@ public final class InviteCommand extends ShellCommand {
         Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.time());
     Instant until = Invitation.of(layout, host).orElseThrow().until();
     shell.note(
-        " %s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
+        "%s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
             .formatted(host, Invitation.words(servers)));
     print(new Invited(host, List.copyOf(servers.keySet()), until, line), Invited::line);
     return 0;

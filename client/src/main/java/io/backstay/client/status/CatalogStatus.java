@@ -114,7 +114,8 @@ public record CatalogStatus(
                     ? one.id().isPresent()
                     : one.isChanging()
                         || one.voters().size() != voters
-                        || nodes.stream().filter(node -> node.role().votes()).count() != voters)
+                        || nodes.stream().filter(node -> node.role().votes()).count() != voters
+                        || nodes.stream().anyMatch(node -> awaitsItsPart(node, group)))
             .isPresent();
     return new CatalogStatus(
         leader.map(NodeFacts::name),
@@ -159,6 +160,16 @@ public record CatalogStatus(
         behind,
         since,
         own.flatMap(NodeFacts::trouble));
+  }
+
+  /** Whether the leader has yet to turn this working spare into a standby, or the reverse. */
+  private static boolean awaitsItsPart(Node node, Membership group) {
+    if (node.role().votes() || node.state() != State.HEALTHY) return false;
+    return group
+        .list()
+        .flatMap(list -> list.node(node.name()))
+        .filter(listed -> listed.spare() != (node.role() == Part.SPARE))
+        .isPresent();
   }
 
   /** If no node knows the configuration, each one may be a voter. */

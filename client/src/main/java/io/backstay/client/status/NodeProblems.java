@@ -200,7 +200,7 @@ record NodeProblems(
         new Problem(
             Kind.FIRST_HOST_AWAY,
             CATALOG,
-            "%s has the group's keys, so no certificate is renewed and no host can join while it is away. The first certificate expires on %s"
+            "host %s has the group's keys, so no certificate is renewed and no host can join while it is away. The first certificate expires on %s"
                 .formatted(status.firstHost(), day),
             Remedy.byHand(
                 "if %s is permanently lost, run 'backstay kit restore' on another host with a node before that day"
@@ -249,7 +249,7 @@ record NodeProblems(
             new Problem(
                 Kind.NOTIFY_MISSING,
                 Subject.server(node.name()),
-                "%s has no recipient for notifications. While it is the active host, nobody is told of a problem"
+                "host %s has no recipient for notifications. While it is the active host, nobody is told of a problem"
                     .formatted(node.host()),
                 Remedy.byHand("on %s, run: backstay notify set --help".formatted(node.host()))))
         .toList();

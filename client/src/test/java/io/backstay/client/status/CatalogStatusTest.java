@@ -20,7 +20,9 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -78,6 +80,7 @@ class CatalogStatusTest {
   private final Answer c2 = new Answer();
   private final Map<String, Answer> answers = new TreeMap<>(Map.of("c0", c0, "c1", c1, "c2", c2));
   private final Map<String, ServerRecord> nodes = new TreeMap<>();
+  private final Set<String> spares = new TreeSet<>();
 
   CatalogStatusTest() {
     c0.state = NodeFacts.State.LEADER;
@@ -91,7 +94,9 @@ class CatalogStatusTest {
 
   private Membership group() {
     List<NodeList.Node> listed =
-        nodes.keySet().stream().map(name -> new NodeList.Node(name, false, name, "")).toList();
+        nodes.keySet().stream()
+            .map(name -> new NodeList.Node(name, spares.contains(name), name, ""))
+            .toList();
     return new Membership(
         List.copyOf(nodes.values()),
         Optional.of(new NodeList("g", 1, NodeList.VOTERS, "c0", listed, List.of())),
@@ -151,6 +156,20 @@ class CatalogStatusTest {
     assertThat(status().nodes())
         .extracting(Node::role)
         .containsExactly(Part.LEADER, Part.FOLLOWER, Part.FOLLOWER, Part.STANDBY, Part.SPARE);
+  }
+
+  /** Past bug: {@code catalog add} returned early, and showed the new standby as a spare. */
+  @Test
+  void aChangeIsInProgressUntilEachNodeHasItsListedPart() {
+    for (int number : List.of(3, 4)) {
+      addNode(number);
+      answers.put("c" + number, new Answer());
+    }
+    assertThat(status().isSettled(Set.of("c4"))).isFalse();
+    spares.add("c4");
+    assertThat(status().isSettled(Set.of("c4"))).isTrue();
+    spares.add("c3");
+    assertThat(status().isSettled(Set.of("c3"))).isFalse();
   }
 
   @Test
