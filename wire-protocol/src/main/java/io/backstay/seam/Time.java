@@ -35,8 +35,11 @@ public interface Time {
       fork(
           name,
           () -> {
-            task.run();
-            if (running.decrementAndGet() == 0) ended.open();
+            try {
+              task.run();
+            } finally {
+              if (running.decrementAndGet() == 0) ended.open();
+            }
           });
     return ended;
   }

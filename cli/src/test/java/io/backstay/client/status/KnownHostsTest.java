@@ -46,7 +46,10 @@ class KnownHostsTest {
     @Override
     public Reply call(String server, Command command) throws IOException {
       if (server.startsWith("a")) throw new UnreachableException("connection refused", null);
-      ServerRecord asked = catalog().server(server).orElseThrow();
+      ServerRecord asked =
+          server.equals(Servers.CATALOG)
+              ? KnownHostsTest.CATALOG
+              : catalog().server(server).orElseThrow();
       return switch (command) {
         case Command.Describe _ ->
             new Reply.ServerFacts(

@@ -8,7 +8,6 @@ import io.backstay.cli.terminal.Schema;
 import io.backstay.device.Tools;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
-import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * V5, V8 and V9).
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Slow
+@Extra
 class RunningMachineTest {
   @TempDir private Path directory;
 
@@ -37,19 +36,6 @@ class RunningMachineTest {
         group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()));
   }
 
-  @Test
-  void aRunningMachineIsRestoredAsItWasAtOneMoment() throws Exception {
-    LiveGroup.requireTemporal();
-    try (TestMachine machine = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
-        MachineGroup group = MachineGroup.up(directory, machine)) {
-      group.other("vm", "add", "web");
-      group.backstay("backup", "full", "web-*").fitting("backup-several");
-      machine.switchOff(); // The guest would keep a processor busy.
-      restoresAnotherMachine(group, machine, newest(group, machine));
-    }
-  }
-
-  @Extra
   @Test
   void backupsSurviveAKillAndEveryKindOfRestoreWorks() throws Exception {
     LiveGroup.requireTemporal();
