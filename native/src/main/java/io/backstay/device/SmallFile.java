@@ -40,7 +40,7 @@ public final class SmallFile {
    */
   public static void replaceBelowOther(Path file, byte[] content) throws IOException {
     Path parent = file.getParent();
-    Path fresh = Path.of(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
+    Path fresh = Path.of(temporaryName(file));
     try (var above = Files.newDirectoryStream(parent.getParent());
         var in =
             ((SecureDirectoryStream<Path>) above)
@@ -54,6 +54,15 @@ public final class SmallFile {
         directory.force(true);
       }
     }
+  }
+
+  /**
+   * Each process uses its own temporary name. A process that is killed leaves its temporary file
+   * behind, and in a directory with the sticky bit, other users cannot delete that file to reuse
+   * the name.
+   */
+  private static String temporaryName(Path file) {
+    return file.getFileName() + ".tmp" + ProcessHandle.current().pid();
   }
 
   private static void write(FileChannel channel, byte[] content) throws IOException {
@@ -70,21 +79,18 @@ public final class SmallFile {
     replace(file, content, OWNER_ONLY.value());
   }
 
-  /**
-   * Like {@link #replace(Path, byte[])}, but with the given permissions, regardless of the umask.
-   */
+  /** Like {@link #replace(Path, byte[])}, but the new file gets the given permissions. */
   public static void replace(Path file, byte[] content, Set<PosixFilePermission> mode)
       throws IOException {
-    // The name includes the pid: in a sticky directory, we may be unable to delete what another
-    // user's killed process has left.
-    Path fresh = file.resolveSibling(file.getFileName() + ".tmp" + ProcessHandle.current().pid());
+    Path fresh = file.resolveSibling(temporaryName(file));
     Files.deleteIfExists(fresh); // an existing file could be another user's link
     try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+      // chmod follows symbolic links, so it is used only when the file needs other permissions.
       if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
       write(channel, content);
     }
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
-    try (FileChannel directory = FileChannel.open(file.getParent())) {
+    try (FileChannel directory = FileChannel.open(file.toAbsolutePath().getParent())) {
       directory.force(true);
     }
   }

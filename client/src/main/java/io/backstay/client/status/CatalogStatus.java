@@ -115,7 +115,7 @@ public record CatalogStatus(
                     : one.isChanging()
                         || one.voters().size() != voters
                         || nodes.stream().filter(node -> node.role().votes()).count() != voters
-                        || nodes.stream().anyMatch(node -> awaitsItsPart(node, group)))
+                        || nodes.stream().anyMatch(node -> hasPendingRoleChange(node, group)))
             .isPresent();
     return new CatalogStatus(
         leader.map(NodeFacts::name),
@@ -162,8 +162,13 @@ public record CatalogStatus(
         own.flatMap(NodeFacts::trouble));
   }
 
-  /** Whether the leader has yet to turn this working spare into a standby, or the reverse. */
-  private static boolean awaitsItsPart(Node node, Membership group) {
+  /**
+   * Whether the operator has asked for this non-voting node to be a standby (which receives the
+   * log) while it is still a spare (which does not), or the reverse. The leader makes that change a
+   * few seconds later. Unhealthy nodes are ignored, so that a dead node does not hold up other
+   * changes.
+   */
+  private static boolean hasPendingRoleChange(Node node, Membership group) {
     if (node.role().votes() || node.state() != State.HEALTHY) return false;
     return group
         .list()

@@ -158,9 +158,12 @@ class CatalogStatusTest {
         .containsExactly(Part.LEADER, Part.FOLLOWER, Part.FOLLOWER, Part.STANDBY, Part.SPARE);
   }
 
-  /** Past bug: {@code catalog add} returned early, and showed the new standby as a spare. */
+  /**
+   * {@code catalog add} waits until the status is settled. It used to return before the leader had
+   * made the new node a standby, and so printed the wrong role.
+   */
   @Test
-  void aChangeIsInProgressUntilEachNodeHasItsListedPart() {
+  void aChangeIsInProgressUntilEachNodeHasTheRequestedRole() {
     for (int number : List.of(3, 4)) {
       addNode(number);
       answers.put("c" + number, new Answer());
