@@ -12,6 +12,7 @@ find_missing_tools() {
   while read -r tool package; do
     [[ -z $tool || $tool == \#* ]] && continue
     PATH=$PATH:/usr/sbin:/sbin type -P "$tool" >/dev/null && continue
+    [[ $tool == /* && -e $tool ]] && continue
     [[ $tool == lib*.so.* && $(/sbin/ldconfig -p 2>/dev/null) == *"$tool "* ]] && continue
     missing_tools+=("$tool")
     [[ " ${missing_packages[*]-} " == *" $package "* ]] || missing_packages+=("$package")

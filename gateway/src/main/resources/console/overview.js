@@ -203,8 +203,8 @@ function unprotected(machines) {
           ),
           '.',
         ),
-        el('p.note', `To back up ${machines[0].name}, type on `, el('b', machines[0].host), ':'),
-        command(commandLine('vm', 'add', machines[0].name)),
+        el('p.note', `To back up ${machines[0].name}:`),
+        command(commandLine('vm', 'add', machines[0].name, '--on', machines[0].host)),
       ),
     )
   );

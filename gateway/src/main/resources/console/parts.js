@@ -166,10 +166,8 @@ export function missingRight(right) {
 
 /** A command line from its words, quoted for bash and zsh. Empty words are left out. */
 export function commandLine(...words) {
-  const { directory, servers = [] } = live.overview ?? {};
-  // The directory is that of the first host, but 'vm' is typed on the machine's.
-  const isElsewhere = words[0] === 'vm' && servers.some(one => one.node !== servers[0].node);
-  const place = directory && !isElsewhere ? ['--dir', directory] : [];
+  const { directory } = live.overview ?? {};
+  const place = directory ? ['--dir', directory] : [];
   return ['backstay', ...place, ...words.flat().filter(word => word || word === 0)]
     .map(word => quoted(String(word)))
     .join(' ');

@@ -140,7 +140,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
           title: 'As a new machine',
           text: 'With all its disks',
           line: commandLine('vm', 'restore', row.name, '--as', `${row.name}-restored`, at),
-          note: 'Type it on the host that is to run the machine.',
+          note: 'Add --on HOST for another host, and --start to boot it at once.',
         }
       : {
           id: 'export',
@@ -157,7 +157,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
         ? commandLine('vm', 'restore', row.name, '--in-place', at)
         : commandLine('restore', name, '--in-place', which),
       note: isMachine
-        ? "Shut the machine down first, and type this on the machine's host."
+        ? 'Shut the machine down first.'
         : 'The terminal shows what would be lost, and asks first.',
     },
   ];

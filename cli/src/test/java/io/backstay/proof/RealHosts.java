@@ -27,9 +27,11 @@ final class RealHosts implements AutoCloseable {
   private final Path scratch;
   private final boolean seeBuild;
   private Optional<Path> made = Optional.empty();
+  private final String packages;
   private final String name = "backstay-test-" + ProcessHandle.current().pid();
 
-  private RealHosts(Path root, Path scratch, boolean seeBuild) {
+  private RealHosts(Path root, Path scratch, boolean seeBuild, String packages) {
+ this.packages = packages;
     this.seeBuild = seeBuild;
     this.script = root.resolve("deployment/hosts");
     this.launcher = Path.of(System.getProperty("backstay.launcher", root + "/backstay"));
@@ -41,15 +43,24 @@ final class RealHosts implements AutoCloseable {
    * available.
    */
   static RealHosts up(Path scratch, String... hosts) throws IOException, InterruptedException {
-    return up(scratch, true, hosts);
+    return up(scratch, true, "", hosts);
   }
 
   /** Hosts on which nothing is installed. */
   static RealHosts fresh(Path scratch, String... hosts) throws IOException, InterruptedException {
-    return up(scratch, false, hosts);
+    return up(scratch, false, "", hosts);
   }
 
-  private static RealHosts up(Path scratch, boolean seeBuild, String... hosts)
+  /**
+   * Hosts without Backstay, but with other software.
+   *
+   * @param packages Debian packages, separated by spaces
+   */
+  static RealHosts with(Path scratch, String packages, String... hosts) throws IOException, InterruptedException {
+    return up(scratch, false, packages, hosts);
+  }
+
+  private static RealHosts up(Path scratch, boolean seeBuild, String packages, String... hosts)
       throws IOException, InterruptedException {
     boolean can =
         "root".equals(System.getProperty("user.name"))
@@ -60,7 +71,7 @@ final class RealHosts implements AutoCloseable {
           "!!! SKIPPED: hosts need root, BACKSTAY_TEMPORAL and the packages of deployment/hosts");
     Assumptions.assumeTrue(can, "root, Temporal, " + PROGRAMS);
     Path root = Path.of(System.getProperty("backstay.root", "..")).toAbsolutePath().normalize();
-    RealHosts all = new RealHosts(root, scratch, seeBuild);
+    RealHosts all = new RealHosts(root, scratch, seeBuild, packages);
     NETWORK.acquire();
     try {
       all.succeed(Stream.concat(Stream.of("up"), Stream.of(hosts)).toArray(String[]::new));
@@ -125,6 +136,7 @@ final class RealHosts implements AutoCloseable {
     ProcessBuilder builder =
         new ProcessBuilder(line).redirectOutput(out.toFile()).redirectError(err.toFile());
     builder.environment().put("HOSTS_NAME", name);
+    builder.environment().put("HOSTS_PACKAGES", packages);
     if (seeBuild) builder.environment().put("HOSTS_BIND", seen());
     int exit = builder.start().waitFor();
     return new Answer(

@@ -1,5 +1,6 @@
 package io.backstay.client;
 
+import io.backstay.client.machine.MachineClient;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.file.FileClient;
@@ -44,6 +45,11 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** Volumes and how they are served. */
   public VolumeClient volumes() {
     return new VolumeClient(connection, status());
+  }
+
+  /** The virtual machines of all hosts. */
+  public MachineClient machines() {
+    return new MachineClient(connection, status());
   }
 
   /** Restore points. */

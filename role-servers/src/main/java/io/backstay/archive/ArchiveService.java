@@ -1,5 +1,9 @@
 package io.backstay.archive;
 
+import io.backstay.archive.export.BorrowedPoints;
+import io.backstay.model.MachineAccess;
+import io.backstay.model.VmDisk;
+import io.backstay.wire.BorrowCommand;
 import io.backstay.archive.export.OpenExports;
 import io.backstay.archive.files.FileService;
 import io.backstay.archive.images.ArchiveVolume;
@@ -80,6 +84,7 @@ public final class ArchiveService implements RoleService {
   private final Targets targets;
   private final Optional<OpenExports> exports;
   private final Optional<FileService> files;
+  private final BorrowedPoints borrowed;
   private final Optional<SharedMemories> memories;
 
   /** Creates an archive that serves no exports. */
@@ -125,6 +130,7 @@ public final class ArchiveService implements RoleService {
             parts, store, intakes, targets, histories, points, earlier, deleted, scrubber);
     this.operations = new Operations<>(parts, store, role, new DestroyCheck(parts.servers()));
     this.deletion = new DeletionInTime(parts, store, deleted, operations);
+    this.borrowed = new BorrowedPoints(new LentPoints(parts, store, points), parts.time());
     this.memories = way.map(Way::memories);
     this.exports = way.isEmpty() ? Optional.empty() : Optional.of(exports(way.get()));
     this.files =
@@ -168,6 +174,7 @@ public final class ArchiveService implements RoleService {
     for (ArchiveVolume volume : store.all()) points.look(volume.volume());
     if (exports.isPresent()) exports.get().start();
     if (files.isPresent()) files.get().start();
+    borrowed.start();
     scrubber.start(pool);
     operations.resume();
     earlier.start();
@@ -263,6 +270,7 @@ public final class ArchiveService implements RoleService {
     earlier.stop();
     deletion.stop();
     files.ifPresent(FileService::stop);
+    borrowed.stop();
     if (exports.isPresent()) exports.get().stop();
     operations.stop();
     scrubber.stop();
@@ -307,6 +315,7 @@ public final class ArchiveService implements RoleService {
                   .map(this::facts)
                   .toList());
       case Command.ListPoints list -> answers.list(list);
+      case BorrowCommand borrow -> lend(peer, borrow);
       case Command.SumUpPoints sum -> answers.sumUp(sum);
       case Command.OutlinePoints outline -> answers.outline(outline);
       case Command.ExamineTarget target -> targets.examine(target);
@@ -349,6 +358,22 @@ public final class ArchiveService implements RoleService {
           throw new RefusedException(
               RefusalCode.UNSUPPORTED,
               "an archive does not support " + command.getClass().getSimpleName());
+    };
+  }
+
+  private Reply lend(Peer peer, BorrowCommand borrow)
+      throws RefusedException, IOException, InterruptedException {
+    MachineAccess access = parts.grants().checkAccess(borrow.access());
+    // The catalog decides whose volume it is, because a replica's record may be outdated.
+    if (access.storage().isEmpty()) rights.requireNamed(peer, borrow.volume());
+    access.require(peer.name(), borrow.volume(), peer.name());
+    if (store.get(borrow.volume()).record().flatMap(one -> VmDisk.at(one.device())).isEmpty())
+      throw new RefusedException(
+          RefusalCode.UNKNOWN_VOLUME, "no VM disk %s is kept here".formatted(borrow.volume()));
+    return switch (borrow) {
+      case BorrowCommand.ListBorrowed list -> answers.list(list.list());
+      case BorrowCommand.ReadBorrowed read -> borrowed.read(read);
+      case BorrowCommand.MapBorrowed map -> borrowed.map(map);
     };
   }
 

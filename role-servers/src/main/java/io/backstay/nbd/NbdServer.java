@@ -80,7 +80,7 @@ public final class NbdServer implements AutoCloseable {
   private final Set<NbdListener> listeners = ConcurrentHashMap.newKeySet();
   private final Gate closed;
 
-  /** For tests only: no certificates, so any user can connect on loopback. */
+  /** Without certificates, so only for Unix sockets and tests: any user can connect on loopback. */
   public NbdServer(Time time, NbdLimits limits, MeterRegistry registry) {
     this(time, limits, registry, Optional.empty());
   }

@@ -64,7 +64,7 @@ final class CommandLabels implements AutoCloseable {
           Command.ListGivenCommands _,
           Command.ExamineDevice _,
           Command.AskAboutPaths _,
-          Command.ForDqlite _,
+          Command.ForDqlite _, Command.ForMachines _, Command.ForBorrowers _,
           Command.ForPool _,
           Command.ReadCatalog _,
           Command.EndRun _,

@@ -1,5 +1,6 @@
 package io.backstay.server;
 
+import io.backstay.wire.MachineCommand;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -146,6 +147,13 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.RemoveSchedule _ ->
           RUNS;
       case Command.ForDqlite _ -> EnumSet.of(Role.WORKER);
+      // virtual machines; the receiver also checks the operator's signatures
+      case MachineCommand.ListMachines _ -> VIEWERS;
+      case MachineCommand.IncludeMachine _,
+          MachineCommand.ExcludeMachine _,
+          MachineCommand.PreviewMachine _ -> OPERATOR;
+      case Command.ForMachines _ -> RUNS;
+      case Command.ForBorrowers _ -> EnumSet.of(Role.STORAGE);
       case Command.SignOfLife _ -> EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
 
       // operators only: commands that stall clients, keep or discard data, or permit such actions

@@ -1,5 +1,6 @@
 package io.backstay.server;
 
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Grant;
 import io.backstay.model.Pass;
 import io.backstay.model.RefusalCode;
@@ -47,5 +48,14 @@ public interface GrantCheck {
    */
   default Pass checkPass(Signed signed) throws RefusedException {
     throw new RefusedException(RefusalCode.NOT_AUTHORISED, "this server does not accept passes");
+  }
+
+  /**
+   * Checks the signature of a permission to read virtual machines (rule V12).
+   *
+   * @throws RefusedException {@code not-authorised}
+   */
+  default MachineAccess checkAccess(Signed signed) throws RefusedException {
+    throw new RefusedException(RefusalCode.NOT_AUTHORISED, "this server does not restore VMs");
   }
 }

@@ -1,5 +1,6 @@
 package io.backstay.server;
 
+import io.backstay.model.MachineAccess;
 import io.backstay.authority.Authority;
 import io.backstay.model.Grant;
 import io.backstay.model.NodeList;
@@ -96,5 +97,10 @@ public record GroupAuthority(Authority authority, String server, String node, Ti
   @Override
   public Pass checkPass(Signed signed) throws RefusedException {
     return authority.verifyPass(signed);
+  }
+
+  @Override
+  public MachineAccess checkAccess(Signed signed) throws RefusedException {
+    return authority.verifyAccess(signed);
   }
 }

@@ -38,6 +38,7 @@ public record PermittedPaths(RoleParts parts) {
       throws RefusedException, IOException, InterruptedException {
     for (Signed permission : parts.servers().catalog().paths())
       if (covers(permission, use.volume(), use.path())) return;
+    if (parts.devices().isApproved(use.volume(), use.path())) return;
     throw new RefusedException(
         Refusal.of(
                 RefusalCode.PATH_NOT_APPROVED,

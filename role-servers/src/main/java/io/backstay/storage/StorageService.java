@@ -1,5 +1,8 @@
 package io.backstay.storage;
 
+import io.backstay.model.VmDisk;
+import java.util.Map;
+import io.backstay.wire.MachineCommand;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -61,6 +64,7 @@ public final class StorageService implements RoleService {
   private final VolumeStore<StorageVolume> store;
   private final Operations<StorageVolume> operations;
   private final Targets targets;
+  private final MachineHost machines;
   private final LoggedVolumes logged;
   private final VolumePaths paths;
   private final CommandRights rights;
@@ -75,12 +79,26 @@ public final class StorageService implements RoleService {
     this(parts, memories, door, LogSettings.DEFAULTS);
   }
 
+  /** Creates a storage server that also backs up and restores virtual machines. */
+  public StorageService(
+      RoleParts parts, SharedMemories memories, VolumeDoor door, MachineHost machines)
+      throws IOException {
+    this(parts, memories, door, LogSettings.DEFAULTS, machines);
+  }
+
   /**
    * @param usual default log settings, used if a volume's record has none
    */
   public StorageService(
       RoleParts given, SharedMemories memories, VolumeDoor door, LogSettings usual)
       throws IOException {
+    this(given, memories, door, usual, MachineHost.NONE);
+  }
+
+  private StorageService(
+      RoleParts given, SharedMemories memories, VolumeDoor door, LogSettings usual, MachineHost machines)
+      throws IOException {
+    this.machines = machines;
     this.parts = given.with(signed -> own(given, signed));
     this.memories = memories;
     this.store = new VolumeStore<>(parts.directory(), StorageVolume.class, StorageVolume::unknown);
@@ -118,13 +136,17 @@ public final class StorageService implements RoleService {
     parts.uses().begin(uses());
     targets.forgetOld();
     logged.start();
+    machines.start(this::records);
     operations.resume();
+  }
+
+  private List<ProtectionRecord> records() {
+    return store.all().stream().flatMap(volume -> volume.record().stream()).toList();
   }
 
   private List<PathUse> uses() throws IOException {
     List<PathUse> uses = new ArrayList<>();
-    for (StorageVolume volume : store.all())
-      if (volume.record().isPresent()) uses.addAll(paths.uses(volume.record().get()));
+    for (ProtectionRecord record : records()) uses.addAll(paths.uses(record));
     return uses;
   }
 
@@ -149,6 +171,7 @@ public final class StorageService implements RoleService {
     parts.crashes().stop();
     operations.stop();
     logged.stop();
+    machines.stop();
   }
 
   @Override
@@ -157,15 +180,11 @@ public final class StorageService implements RoleService {
     rights.require(peer, command);
     return switch (command) {
       case Command.ForOperations operation -> operations.answer(operation);
-      case Command.ListVolumes list ->
-          new Reply.Volumes(
-              store.all().stream()
-                  .filter(one -> list.includes(one.volume()))
-                  .map(this::facts)
-                  .toList());
+      case Command.ListVolumes list -> volumes(list);
+ case MachineCommand machine -> machines.answer(machine);
       case Command.ExamineDevice examine -> found(examine);
       case Command.ExamineTarget target -> targets.examine(target);
-      case Command.ForLoggedVolume change -> loggedCommands.answer(change, this::facts);
+      case Command.ForLoggedVolume change -> loggedCommands.answer(change, one -> facts(one, Map.of()));
       case HashRanges hash -> logged.compared(hash.volume()).hash(hash, parts.pool());
       case HashSource hash -> hashed(hash);
       case DqliteCommand dqlite ->
@@ -194,7 +213,23 @@ public final class StorageService implements RoleService {
         : logged.compared(wanted.volume()).hash(wanted, parts.pool());
   }
 
-  private Reply.VolumeFacts facts(StorageVolume volume) {
+  /** Asks libvirt once for all VM disks, because a call for each would take too long. */
+  private Reply.Volumes volumes(Command.ListVolumes list) throws InterruptedException {
+    Map<String, ReportedProblem> ofDisks =
+        machines.troubles(
+            records().stream().filter(one -> list.includes(one.volume()) && isOfMachine(one)).toList());
+    return new Reply.Volumes(
+        store.all().stream()
+            .filter(one -> list.includes(one.volume()))
+            .map(one -> facts(one, ofDisks))
+            .toList());
+  }
+
+  private static boolean isOfMachine(ProtectionRecord record) {
+    return VmDisk.at(record.device()).isPresent();
+  }
+
+  private Reply.VolumeFacts facts(StorageVolume volume, Map<String, ReportedProblem> ofDisks) {
     Optional<ProtectionRecord> record = volume.record();
     return new Reply.VolumeFacts(
         volume.volume(),
@@ -209,7 +244,8 @@ public final class StorageService implements RoleService {
         operations.kindsRunning(volume.volume()).stream().map(kind -> kind.word()).toList(),
         restoring(volume)
             .or(() -> deleted(volume.volume()))
-            .or(() -> record.flatMap(paths::trouble))
+            .or(() -> Optional.ofNullable(ofDisks.get(volume.volume())))
+            .or(() -> record.filter(one -> !isOfMachine(one)).flatMap(paths::trouble))
             .or(() -> logged.trouble(volume.volume()))
             .stream()
             .toList(),

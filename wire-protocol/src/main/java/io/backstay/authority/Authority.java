@@ -1,5 +1,7 @@
 package io.backstay.authority;
 
+import java.util.Arrays;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Grant;
 import io.backstay.model.Names;
 import io.backstay.model.NodeList;
@@ -122,6 +124,22 @@ public final class Authority {
     SharedRetention shared = content(signed, verify(signed, Role.OPERATOR), SharedRetention.class);
     if (shared.group().equals(group)) return shared;
     throw wrongGroup("a policy for group " + shared.group());
+  }
+
+  /**
+   * Returns the permission, if an operator of this group signed it. Like a policy, it stays valid
+   * after the certificate has expired.
+   *
+   * @throws RefusedException not-authorised, wrong-group
+   */
+  public MachineAccess verifyAccess(Signed signed) throws RefusedException {
+    byte[] verified = verify(signed, Role.OPERATOR);
+    MachineAccess access = content(signed, verified, MachineAccess.class);
+    // A retention policy also has a group and volumes, and unknown fields are ignored.
+    if (!Arrays.equals(Cbor.write(access), verified))
+      throw refused("the signed content is not a MachineAccess", "it has other fields", "");
+    if (access.group().equals(group)) return access;
+    throw wrongGroup("a permission for group " + access.group());
   }
 
   /**

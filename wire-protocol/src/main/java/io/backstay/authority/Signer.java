@@ -1,5 +1,6 @@
 package io.backstay.authority;
 
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
@@ -52,6 +53,11 @@ public final class Signer {
   /** Signs the paths that a volume may use; used by operators (rule U2). */
   public Signed sign(PathPermission permission) {
     return sign(Cbor.write(permission));
+  }
+
+  /** Signs the permission to read virtual machines; used by operators (rule V12). */
+  public Signed sign(MachineAccess access) {
+    return sign(Cbor.write(access));
   }
 
   public Signed sign(byte[] content) {

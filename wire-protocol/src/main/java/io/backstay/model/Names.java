@@ -18,6 +18,12 @@ public final class Names {
   /** The name of a copy that an archive has quarantined, such as "vol0~3f2a9c01" (rule J4). */
   private static final Pattern SET_ASIDE = Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
 
+  /** Selects the volumes of a virtual machine; see {@link #matching}. */
+  public static final String MACHINE = "vm:";
+
+  /** The endings of a VM's volumes: its definition, or one of libvirt's names for disks. */
+  private static final String TARGETS = "-(?:definition|(?:[vsh]d|xvd|ubd)[a-z]{1,3}|nvme\\d+n\\d+)";
+
   private static final String ASIDE = "~";
 
   private static final int SHOWN_MAX = 10;
@@ -58,14 +64,30 @@ public final class Names {
   /**
    * Matches the names of the selected volumes.
    *
-   * @param wanted names, separated by commas; {@code *} matches any characters
+   * @param wanted names, separated by commas; {@code *} matches any characters, and {@code vm:web}
+   *     matches the volumes of one virtual machine, including those of disks attached later
    */
   public static Pattern matching(String wanted) {
     return Pattern.compile(
         Pattern.compile(",")
             .splitAsStream(wanted)
-            .map(name -> Pattern.quote(name.strip()).replace("*", "\\E.*\\Q"))
+            .map(name -> expression(name.strip()))
             .collect(Collectors.joining("|")));
+  }
+
+  private static String expression(String name) {
+    if (name.startsWith(MACHINE)) return expression(name.substring(MACHINE.length())) + TARGETS;
+    return Pattern.quote(name).replace("*", "\\E.*\\Q");
+  }
+
+  /** Whether {@code vm:NAME} selects the volume of a disk with this target. */
+  public static boolean isTarget(String target) {
+    return ("-" + target).matches(TARGETS);
+  }
+
+  /** Whether the selection may match more than one volume. */
+  public static boolean isSeveral(String wanted) {
+    return wanted.contains("*") || wanted.contains(",") || wanted.startsWith(MACHINE);
   }
 
   /** The literal names (no {@code *}) in the selection that match no volume, such as typos. */
@@ -74,6 +96,7 @@ public final class Names {
         .splitAsStream(wanted)
         .map(String::strip)
         .filter(name -> !name.isEmpty() && !name.contains("*") && !volumes.contains(name))
+        .filter(name -> !name.startsWith(MACHINE) || volumes.stream().noneMatch(matching(name).asMatchPredicate()))
         .distinct()
         .toList();
   }

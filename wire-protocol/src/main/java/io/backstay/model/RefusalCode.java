@@ -96,6 +96,8 @@ public enum RefusalCode {
   SOURCE_CHANGED(Advice.REFUSE, 1),
   /** Some requests in a batch failed. The message gives the reason for each failure. */
   SOME_FAILED(Advice.REFUSE, 3),
+  /** A rehearsal started the VM, but the VM has no agent that could confirm the boot (rule V17). */
+  NOT_CONFIRMED(Advice.REFUSE, 3),
   VERIFICATION_FAILED(Advice.REFUSE, 9),
   CORRUPT(Advice.REFUSE, 9),
   /** The server failed because of a bug or a fault on its host. See its log for details. */

@@ -103,6 +103,14 @@ public interface Devices {
   default void forget(String volume) throws IOException {}
 
   /**
+   * Whether an operator has approved the path for the volume by adding or restoring a virtual
+   * machine (rules V12 and V14).
+   */
+  default boolean isApproved(String volume, String path) throws IOException, InterruptedException {
+    return false;
+  }
+
+  /**
    * Clones a file. The clone uses no extra disk space until either file changes, and is durable on
    * return.
    *

@@ -332,6 +332,12 @@ public sealed interface Command {
   /** Commands that act on a dqlite node's directory on the storage server's host. */
   sealed interface ForDqlite extends Command permits DqliteCommand {}
 
+  /** Commands that concern the virtual machines on the storage server's host. */
+  sealed interface ForMachines extends Command permits MachineCommand {}
+
+  /** Commands by which a storage server reads a virtual machine's points from an archive. */
+  sealed interface ForBorrowers extends Command permits BorrowCommand {}
+
   // ---- storage and proxy
 
   /** Retry all failed transfers of the volume now. Answered by {@link Reply.Done}. */

@@ -40,6 +40,47 @@ public sealed interface Reply {
   record Done() implements Reply {}
 
   /**
+   * @param detached the volumes that need no backups, because their disk was detached or excluded
+   * @param trouble why the VMs are unknown; the lists are then empty
+   * @param hasLibvirt whether libvirt's client is installed
+   */
+  record Machines(
+      List<MachineFacts> machines, List<String> detached, Optional<String> trouble, boolean hasLibvirt)
+      implements Reply {
+    public Optional<MachineFacts> find(String uuid) {
+      return machines.stream().filter(machine -> machine.uuid().equals(uuid)).findFirst();
+    }
+  }
+
+  /**
+   * @param warnings backup behaviour that the operator may not expect, for people
+   */
+  record MachineAccepted(List<String> warnings) implements Reply {}
+
+  /**
+   * @param started whether the VM has been started
+   * @param bytesDone of the data that is copied while the VM runs
+   * @param waiting why there is no progress
+   * @param rehearsal present when a rehearsal is done
+   */
+  record MachineProgress(
+      boolean started,
+      boolean done,
+      long bytesDone,
+      Optional<String> waiting,
+      Optional<MachineFacts.Rehearsal> rehearsal)
+      implements Reply {}
+
+  record MachinePlanned(MachinePreview preview) implements Reply {}
+
+  record BorrowedBytes(Bytes bytes) implements Reply {}
+
+  /**
+   * @param hole whether the extent is known to contain only zeroes
+   */
+  record BorrowedExtent(long from, long to, boolean hole) implements Reply {}
+
+  /**
    * @param holder present with {@code already-running}: the run that has reserved the volume
    */
   record Refused(Refusal refusal, Optional<Reservation> holder) implements Reply {

@@ -25,6 +25,8 @@ public record ReportedProblem(Kind kind, String found) {
     DEVICE_GONE,
     /** A different file or device is at the data path. */
     OTHER_DEVICE,
+    /** The disk was detached from its VM or excluded. Its points are kept; none are expected. */
+    DETACHED,
     /** A plain volume's device is larger than the volume. */
     DEVICE_LONGER,
     /** A plain volume's device is smaller than the volume. */

@@ -1,5 +1,13 @@
 package io.backstay.wire;
 
+import java.util.List;
+import java.util.TreeMap;
+import java.util.ArrayList;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Map;
+import java.time.Duration;
+import java.util.Collection;
+import io.backstay.seam.Time;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 
@@ -48,6 +56,30 @@ public interface Servers {
     if (reply instanceof Reply.Refused refused) throw new RefusedException(refused.refusal());
     if (expected.isInstance(reply)) return expected.cast(reply);
     throw new IOException("%s answered %s".formatted(server, reply.words()));
+  }
+
+  /**
+   * Asks several servers in parallel. Omits those that refuse, fail or do not reply in time.
+   *
+   * @return the replies, by server
+   */
+  default <T extends Reply> Map<String, T> askAll(
+      Collection<String> servers, Command command, Class<T> expected, Time time, Duration patience)
+      throws InterruptedException {
+    Map<String, T> replies = new ConcurrentHashMap<>();
+    List<Runnable> questions = new ArrayList<>();
+    for (String server : servers)
+      questions.add(() -> {
+        try {
+          replies.put(server, ask(server, command, expected));
+        } catch (RefusedException | IOException e) {
+          // The caller sees that this server is missing.
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        }
+      });
+    time.forkAll("ask", questions).await(patience);
+    return new TreeMap<>(replies);
   }
 
   /** Like {@link #ask}, for a command whose reply does not matter. */

@@ -104,6 +104,16 @@ public record Problem(
     /** There is no complete backup yet. */
     HALF_WAY(false),
     EXPORT_FAILS(false),
+    /** libvirt does not respond on a host with backed-up VMs, so their state is unknown. */
+    LIBVIRT_AWAY(true),
+    /** A host with backed-up VMs has others that are neither backed up nor excluded (rule V14). */
+    VM_UNPROTECTED(false),
+    /** A disk or another part of a VM is neither backed up nor excluded (rule V14). */
+    VM_INCOMPLETE(false),
+    /** A VM's backups keep running out of scratch space (rule V11). */
+    VM_SCRATCH_SHORT(true),
+    /** The last rehearsal did not boot a VM, or a scheduled one is overdue (rule V17). */
+    VM_DRILL_FAILED(false),
     /** Most of the volume was rewritten, as ransomware would do (rule U14). */
     VOLUME_REWRITTEN(true),
     SCHEDULE_LATE(false),

@@ -1,5 +1,6 @@
 package io.backstay.diagnosis;
 
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.LogPlan;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
@@ -199,10 +200,7 @@ record Remedies(Evidence evidence, Site site) {
 
   private Remedy restore(Way way, Copy from) {
     boolean isThere = evidence.answers(record().storage());
-    if (isThere && record().source().machine().isPresent())
-      return Remedy.byHand(
-          "reattach the disk to its virtual machine, or restore the VM: backstay vm restore --help. If the disk was removed on purpose and you no longer need its restore points: backstay volume clear "
-              + volume());
+    if (record().source().machine().isPresent()) return restoreMachine(isThere);
     Step restore =
         isThere
             ? restoreInPlace(from)
@@ -241,6 +239,16 @@ record Remedies(Evidence evidence, Site site) {
             ? "%s still has the data, which may be newer than the archive's copy. To keep that data, run this instead: %s"
                 .formatted(record().storage(), keepData())
             : "if the device still exists, reattach it instead and nothing will be lost");
+  }
+
+  private Remedy restoreMachine(boolean isHostThere) {
+    String vm = MachineVolumes.prefixOf(volume());
+    return Remedy.byHand(
+        isHostThere
+            ? "to bring the VM back: backstay vm restore %1$s --in-place. If it has moved to another host: backstay vm add %1$s --on HOST. If it was removed on purpose, keep its points with: backstay vm exclude %1$s"
+                .formatted(vm)
+            : "to start the VM on another host: backstay vm restore %s --on HOST --lost ITS_HOST --start"
+                .formatted(vm));
   }
 
   private boolean isLogGone() {

@@ -1,5 +1,12 @@
 package io.backstay.planning;
 
+import io.backstay.policy.MachineChanges;
+import io.backstay.workflow.MachineRuns;
+import com.fasterxml.jackson.core.type.TypeReference;
+import io.backstay.model.VmDisk;
+import java.util.function.Predicate;
+import io.backstay.policy.MachinePlan;
+import io.backstay.wire.MachineCommand;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.activity.ServerCalls;
 import io.backstay.model.Names;
@@ -101,6 +108,9 @@ public final class Planner implements PlanActivities {
   private static final Set<String> BACKUPS =
       Set.of(FullBackup.class.getSimpleName(), HashBackup.class.getSimpleName());
 
+  /** The runs that leave out detached disks and excluded VMs. */
+  private static final Set<String> READING_MACHINES = Set.of("FullBackup", "HashBackup", "MachineDrill", "VerifySource");
+
   private final ServerCalls calls;
   private final ServersAsked asked;
   private final PointLookup points;
@@ -157,7 +167,22 @@ public final class Planner implements PlanActivities {
       CatalogView view = calls.catalog();
       Set<String> unsaved =
           input.run().equals(HashBackup.class.getSimpleName()) ? withoutPoint(view) : Set.of();
-      for (String volume : selected(view, input)) {
+      MachineChanges machines = machines(view, input);
+      List<ForEachPlan.Each> changes =
+          machines.next(Names.matching(input.volumes()).asMatchPredicate().and(_ -> BACKUPS.contains(input.run()))).stream()
+              .map(change -> asChild(MachineRuns.of(change)))
+              .toList();
+      Set<String> volumes = new TreeSet<>();
+      try {
+        volumes.addAll(selected(view, input));
+      } catch (RefusedException e) {
+        if (changes.isEmpty()) throw e; // Otherwise, the changes add the first volumes.
+      }
+      if (BACKUPS.contains(input.run())) volumes = machines.withDisks(volumes);
+      List<String> detached =
+          READING_MACHINES.contains(input.run()) ? volumes.stream().filter(machines.detached()::contains).toList() : List.of();
+      detached.forEach(volumes::remove);
+      for (String volume : volumes) {
         Map<String, Object> fields = input.fields(volume);
         // A volume with no point to compare with, such as a new one, needs a full backup.
         String other = unsaved.contains(volume) ? FullBackup.class.getSimpleName() : null;
@@ -181,8 +206,27 @@ public final class Planner implements PlanActivities {
           input.volumes(),
           input.run(),
           runs,
-          Names.missing(input.volumes(), view.volumes().keySet()));
+          Names.missing(input.volumes(), view.volumes().keySet()), changes, detached);
     });
+  }
+
+  /** Asks for the VMs of all hosts, if the run may concern one. Only a backup changes volumes. */
+  private MachineChanges machines(CatalogView view, ForEachVolume.Input input) {
+    Predicate<String> isSelected = Names.matching(input.volumes()).asMatchPredicate();
+    boolean concernsMachines =
+        input.volumes().contains(Names.MACHINE)
+            || view.volumes().values().stream()
+                .anyMatch(one -> VmDisk.at(one.device()).isPresent() && isSelected.test(one.volume()));
+    if (!concernsMachines || !READING_MACHINES.contains(input.run())) return new MachineChanges(view, Map.of());
+    List<String> storages = view.servers(Role.STORAGE).stream().map(ServerRecord::name).toList();
+    return new MachineChanges(
+        view, calls.askThoseThere(storages, new MachineCommand.ListMachines(true), Reply.Machines.class));
+  }
+
+  private static ForEachPlan.Each asChild(RunInput<?> input) {
+    Map<String, Object> fields = Cbor.json().convertValue(input, new TypeReference<>() {});
+    return new ForEachPlan.Each(
+        input.volume(), input.workflowId(), input.summary(), fields, input.workflowType(), null, null);
   }
 
   private List<String> selected(CatalogView view, ForEachVolume.Input input)
@@ -232,6 +276,11 @@ public final class Planner implements PlanActivities {
           Refusal.of(RefusalCode.BAD_INPUT, "'with' is not a valid input for " + type.name())
               .found(RunPayloads.reason(e)));
     }
+  }
+
+  @Override
+  public MachinePlan machine(String volume, String storage) {
+    return chosen(() -> MachinePlan.choose(head(), calls.catalog(), volume, storage));
   }
 
   @Override
@@ -489,7 +538,7 @@ public final class Planner implements PlanActivities {
           .forEach((server, answer) -> answer.ifPresent(known -> facts.put(server, known)));
     }
     Reply.DeviceFound found = asked.device(storage, place.path(), Optional.of(volume));
-    return SetVolumePlan.chooseDevice(head(), record, storage, found, facts);
+    return SetVolumePlan.chooseDevice(head(), record, storage, found, facts, SetVolumePlan.newPrimary(view, record, storage, facts));
   }
 
   private Optional<DeviceFacts> givenDevice(ProtectionRecord record) {

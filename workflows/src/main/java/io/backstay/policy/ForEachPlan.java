@@ -17,13 +17,18 @@ import java.util.stream.Collectors;
  * The child runs started by a multi-volume run.
  *
  * @param missing names that match no volume; null means none
+ * @param changes runs that must come first, so that the volumes follow their virtual machines (rule
+ *     V14); the run then plans again
+ * @param detached selected volumes that are left out, because their disk was detached or excluded
  */
 public record ForEachPlan(
     Head head,
     String volume,
     String run,
     List<Each> runs,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> missing)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> missing,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Each> changes,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> detached)
     implements Plan {
   /**
    * @param input the run's input as JSON; null if only the volume differs from the other inputs
@@ -53,6 +58,12 @@ public record ForEachPlan(
   public ForEachPlan {
     runs = List.copyOf(runs);
     missing = missing == null ? List.of() : List.copyOf(missing);
+    changes = changes == null ? List.of() : List.copyOf(changes);
+    detached = detached == null ? List.of() : List.copyOf(detached);
+  }
+
+  public ForEachPlan(Head head, String volume, String run, List<Each> runs, List<String> missing) {
+    this(head, volume, run, runs, missing, null, null);
   }
 
   /** The servers that this run type needs for a volume; see {@link Each#servers}. */
@@ -97,7 +108,7 @@ public record ForEachPlan(
   public Refusal refusal(Map<String, String> failed) {
     return Refusal.of(
             RefusalCode.SOME_FAILED,
-            "%d of %d failed".formatted(failed.size(), runs.size() + missing.size()))
+            "%d of %d failed".formatted(failed.size(), Math.max(failed.size(), runs.size() + missing.size())))
         .attempted("%s for %s".formatted(run, volume))
         .found(
             failed.entrySet().stream()

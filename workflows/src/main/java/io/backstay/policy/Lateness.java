@@ -1,5 +1,6 @@
 package io.backstay.policy;
 
+import io.backstay.wire.ReportedProblem;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.Names;
 import io.backstay.model.OperationReport;
@@ -38,6 +39,9 @@ public record Lateness(
   /** Runs that only compare, and create no points. */
   private static final Set<String> VERIFYING =
       Set.of("RestoreDrill", "VerifyRestore", "VerifySource");
+
+  /** Runs that leave no trace at an archive. */
+  private static final Set<String> UNTRACKED = Set.of("MachineDrill", "Retain");
 
   /** A copy of a volume at an archive. */
   public record Copy(String archive, String volume) {}
@@ -94,7 +98,7 @@ public record Lateness(
   /** The schedules, including paused ones, that add points to the volume at this archive. */
   public List<ScheduleRecord> feeding(ProtectionRecord record, String archive) {
     return schedules.stream()
-        .filter(one -> !VERIFYING.contains(one.run()) && !one.run().equals("Retain"))
+        .filter(one -> !VERIFYING.contains(one.run()) && !UNTRACKED.contains(one.run()))
         .filter(one -> isOf(one, record) && archive(one, record).equals(archive))
         .toList();
   }
@@ -113,9 +117,11 @@ public record Lateness(
    * schedules do not count.
    */
   public List<Late> of(ProtectionRecord record, Facts facts, Instant now) {
+    if (facts.at(record.storage()).flatMap(one -> one.trouble(ReportedProblem.Kind.DETACHED)).isPresent())
+      return List.of();
     List<Late> late = new ArrayList<>();
     for (ScheduleRecord schedule : schedules) {
-      if (schedule.paused() || schedule.run().equals("Retain") || !isOf(schedule, record)) continue;
+      if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record)) continue;
       String archive = archive(schedule, record);
       Optional<Reply.VolumeFacts> volumeFacts = facts.at(archive);
       boolean isReplica = schedule.run().equals("Replicate");
@@ -140,8 +146,8 @@ public record Lateness(
     return List.copyOf(late);
   }
 
-  /** Time outside of the schedule's window does not count. */
-  private static Instant due(ScheduleRecord.When when, Instant since) {
+  /** When a result is overdue. Time outside of the schedule's window does not count. */
+  public static Instant due(ScheduleRecord.When when, Instant since) {
     Duration patience = when.interval().multipliedBy(INTERVALS_MAX);
     return when instanceof ScheduleRecord.When.Every && when.window().isPresent()
         ? when.window().get().openFor(patience, since)

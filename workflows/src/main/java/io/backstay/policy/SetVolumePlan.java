@@ -1,5 +1,8 @@
 package io.backstay.policy;
 
+import java.util.Comparator;
+import java.time.Instant;
+import java.util.ArrayList;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -36,6 +39,9 @@ public record SetVolumePlan(
     List<String> told,
     Boolean isNewThere)
     implements Plan {
+
+  /** The setting in a change of the primary archive. */
+  public static final String PRIMARY = "primary";
 
   public SetVolumePlan {
     changes = List.copyOf(changes);
@@ -109,6 +115,7 @@ public record SetVolumePlan(
    * @param storage the server that reads the new path
    * @param found the file or device at the new path
    * @param facts facts from the reachable servers that know the volume, by server
+   * @param newPrimary see {@link #newPrimary}
    * @throws RefusedException {@code not-found}, {@code other-source}, {@code source-shorter} or
    *     {@code wrong-state}
    */
@@ -116,9 +123,7 @@ public record SetVolumePlan(
       Head head,
       ProtectionRecord record,
       String storage,
-      Reply.DeviceFound found,
-      Map<String, Reply.VolumeFacts> facts)
-      throws RefusedException {
+      Reply.DeviceFound found, Map<String, Reply.VolumeFacts> facts, Optional<String> newPrimary) throws RefusedException {
     String path = found.facts().path();
     String attempted = "use %s for %s".formatted(path, record.volume());
     Optional<Reply.VolumeFacts> source = Optional.ofNullable(facts.get(storage));
@@ -157,17 +162,40 @@ public record SetVolumePlan(
             && path.equals(record.device())
             && found.source().equals(record.source());
     ProtectionRecord next = same ? record : record.withSource(path, found.source()).readBy(storage);
-    List<VolumeSettings.Change> changes =
-        same ? List.of() : List.of(new VolumeSettings.Change("device", words(record), words(next)));
+    List<VolumeSettings.Change> changes = new ArrayList<>();
+    if (!same) changes.add(new VolumeSettings.Change("device", words(record), words(next)));
+    if (newPrimary.isPresent()) {
+      next = next.withPrimary(newPrimary.get()).withVersion(record.version() + 1);
+      changes.add(new VolumeSettings.Change(PRIMARY, record.primary(), next.primary()));
+    }
+    long version = next.version();
     Set<String> told = new TreeSet<>();
     if (source.isEmpty() || !storage.equals(record.storage())) {
       told.addAll(facts.keySet());
-      told.add(record.primary());
+      told.add(next.primary());
       told.remove(storage);
     }
     boolean known =
-        source.filter(volumeFacts -> volumeFacts.recordVersion() == next.version()).isPresent();
+        source.filter(volumeFacts -> volumeFacts.recordVersion() == version).isPresent();
     return new SetVolumePlan(head, next, changes, known, List.copyOf(told), source.isEmpty());
+  }
+
+  /**
+   * The archive that takes over when a VM's disk leaves a lost host, if the primary archive was on
+   * that host too (rule V13). Neither change could be made first, because each waits for the server
+   * that the other one replaces. No point is deleted.
+   */
+  public static Optional<String> newPrimary(
+      CatalogView view, ProtectionRecord record, String storage, Map<String, Reply.VolumeFacts> facts) {
+    boolean isLost =
+        record.source().machine().isPresent()
+            && !storage.equals(record.storage())
+            && !facts.containsKey(record.storage())
+            && !facts.containsKey(record.primary())
+            && view.server(record.primary()).map(ServerRecord::node).equals(view.server(record.storage()).map(ServerRecord::node));
+    return record.copies().stream()
+        .filter(archive -> isLost && facts.containsKey(archive))
+        .max(Comparator.comparing(archive -> Lateness.upToDateAt(facts.get(archive)).orElse(Instant.MIN)));
   }
 
   private static boolean isSameDevice(ProtectionRecord record, Reply.DeviceFound found) {

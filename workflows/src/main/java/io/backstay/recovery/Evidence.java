@@ -55,6 +55,8 @@ public record Evidence(
   /** The queries that {@link #complete} sends; none if the storage server's copy is healthy. */
   public List<Command> questions() {
     String storage = record.storage();
+    // The storage server's report on a VM disk is complete, and libvirt may be slow to answer.
+    if (record.source().machine().isPresent() && at(storage).isPresent()) return List.of();
     if (!answers(storage) || at(storage).filter(facts -> facts.troubles().isEmpty()).isPresent())
       return List.of();
     return List.of(examineDevice(), findOwnPlace());

@@ -124,7 +124,7 @@ public final class Examination {
               .formatted(storage, newer.get()));
       return;
     }
-    if (trouble(ReportedProblem.Kind.FILE_DELETED).isPresent()) {
+    if (trouble(ReportedProblem.Kind.FILE_DELETED, ReportedProblem.Kind.DETACHED).isPresent()) {
       found(Kind.SOURCE, storage, Condition.FINE, "");
       return;
     }

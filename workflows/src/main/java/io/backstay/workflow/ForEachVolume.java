@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.model.MachineVolumes;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
@@ -40,8 +41,7 @@ public interface ForEachVolume extends Run {
         Set.of(
             "ChangePrimary",
             "FullBackup",
-            "HashBackup",
-            "Recover",
+            "HashBackup", "MachineDrill", "Recover",
             "Replicate",
             "RestoreDrill",
             "Retain",
@@ -93,6 +93,11 @@ public interface ForEachVolume extends Run {
 
     /** Omits volumes to which the run does not apply, e.g. those missing at the new primary. */
     public Set<String> among(Map<String, ProtectionRecord> volumes) {
+      if (run.equals("MachineDrill"))
+        return volumes.values().stream()
+            .filter(MachineVolumes::isDefinition)
+            .map(ProtectionRecord::volume)
+            .collect(Collectors.toSet());
       if (!run.equals("ChangePrimary") || !(with.get("to") instanceof String to))
         return volumes.keySet();
       return volumes.values().stream()

@@ -1,5 +1,7 @@
 package io.backstay.workflow;
 
+import java.util.HashSet;
+import java.util.Set;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.OperationKind;
 import io.backstay.policy.ForEachPlan;
@@ -70,6 +72,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     input = steps.begin(given);
     id = new RoundId(Workflow.getInfo().getWorkflowId());
     plan = steps.plan(choices -> choices.forEachVolume(input));
+    if (input.rest() == null) followMachines();
     turns = new Turns(plan, Objects.requireNonNullElse(input.atOnce(), Turns.AT_ONCE_DEFAULT));
     fillQueue();
     try {
@@ -81,6 +84,28 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
       throw RefusalFailure.of(plan.refusal(runs.failed()));
     steps.notes().over();
     return new Result(input.run(), runs.done(), runs.nothingToDo(), skipped, runs.failed());
+  }
+
+  /** Adds and moves the volumes of virtual machines. One that fails does not stop the others. */
+  private void followMachines() {
+    ChildRuns<Object> changes = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
+    Set<String> tried = new HashSet<>();
+    while (true) {
+      List<Each> next =
+          plan.changes().stream()
+              .filter(each -> !tried.contains(each.volume()))
+              .limit(Math.max(0, STEPS_MAX - tried.size()))
+              .toList();
+      if (next.isEmpty()) break;
+      next.forEach(each -> tried.add(each.volume()));
+      changes.run(new ForEachPlan(plan.head(), plan.volume(), "changes", next, null));
+      plan = steps.plan(choices -> choices.forEachVolume(input));
+    }
+    // Another round may have made the same change in the meantime.
+    for (Each left : plan.changes())
+      runs.fail(left.volume(), changes.failed().getOrDefault(left.volume(), "the next backup adds it"));
+    runs.nothingToDo().addAll(plan.detached());
+    plan.changes().forEach(left -> runs.nothingToDo().remove(left.volume()));
   }
 
   private void fillQueue() {
@@ -197,7 +222,7 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
       steps.notes().at(step, id.nextPart());
       return;
     }
-    int all = plan.runs().size();
+    int all = plan.runs().size() + (input.rest() == null ? plan.detached().size() : 0);
     int before = input.rest() == null ? 0 : all - input.rest().size();
     int over = runs.done().size() + runs.nothingToDo().size() + runs.failed().size();
     steps.notes().at("%s; over: %d of %d".formatted(step, before + over + skipped.size(), all));

@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.policy.MachinePlan;
 import io.backstay.policy.AddVolumePlan;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ChangePrimaryPlan;
@@ -49,6 +50,13 @@ public interface PlanActivities {
 
   @ActivityMethod(name = "PlanForEachVolume")
   ForEachPlan forEachVolume(ForEachVolume.Input input);
+
+  /**
+   * @param volume the volume of a VM's definition
+   * @param storage server name; null for the one that backs up the VM
+   */
+  @ActivityMethod(name = "PlanMachine")
+  MachinePlan machine(String volume, String storage);
 
   @ActivityMethod(name = "PlanDrain")
   ForEachPlan drain(Drain.Input input);

@@ -99,9 +99,7 @@ final class RunNotes {
 
   RunStatus status() {
     return new RunStatus(
-        kind,
-        volume,
-        step,
+        kind, order == null ? volume : order.volume(), step,
         plan,
         order == null ? null : order.server(),
         order == null ? null : order.operation(),

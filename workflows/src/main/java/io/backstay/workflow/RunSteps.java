@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.activity.MachineActivities;
 import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
@@ -142,7 +143,12 @@ final class RunSteps {
 
   /** One operation of this run at one archive, with a hold instead of a reservation (rule X10). */
   Order orderHolding(String archive, String step, long gid, Work work) {
-    return new Order(archive, operation(step), input.volume(), 0, work, Optional.of(gid));
+    return orderHolding(input.volume(), archive, step, gid, work);
+  }
+
+  /** Like {@link #orderHolding(String, String, long, Work)}, for a run that reads several volumes. */
+  Order orderHolding(String volume, String archive, String step, long gid, Work work) {
+    return new Order(archive, operation(step), volume, 0, work, Optional.of(gid));
   }
 
   /**
@@ -419,6 +425,11 @@ final class RunSteps {
     R result = result(() -> step.apply(stub(DqliteActivities.class, WATCH, doing)));
     notes.did(doing);
     return result;
+  }
+
+  /** Sends one command for the restore or rehearsal of a virtual machine (rule V12). */
+  <R> R machine(String doing, Function<MachineActivities, R> step) {
+    return result(() -> step.apply(stub(MachineActivities.class, SHORT, doing)));
   }
 
   /** Asks Temporal about other runs (rule G7). */

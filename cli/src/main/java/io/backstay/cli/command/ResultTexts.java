@@ -1,5 +1,7 @@
 package io.backstay.cli.command;
 
+import io.backstay.workflow.RestoreMachine;
+import io.backstay.workflow.MachineDrill;
 import static io.backstay.cli.terminal.Quantity.bytes;
 import static io.backstay.cli.terminal.Quantity.seconds;
 import static io.backstay.cli.terminal.Quantity.time;
@@ -159,6 +161,10 @@ public final class ResultTexts {
                       seconds(r.seconds()),
                       bytes(r.bytesCompared()),
                       DurationText.text((long) r.ageSeconds()));
+          case RestoreMachine.Result r -> text(r);
+          case MachineDrill.Result r ->
+              "%s%s as of %s booted on %s: its guest agent answered after %s. The copy was removed."
+                  .formatted(warnings(r.warnings()), r.vm(), time(r.time()), r.host(), seconds(r.seconds()));
           case RestoreSource.Result r -> text(r);
           case Retain.Result r ->
               "%s: %d points removed from %s, %d remaining"
@@ -396,6 +402,20 @@ public final class ResultTexts {
             : "\n%s has a newer point: gid %d (%s); omit --archive to restore that point"
                 .formatted(newer.archive(), newer.gid(), time(newer.time())))
         + (r.away() == null ? "" : "\n" + PointSource.words(r.away()));
+  }
+
+  private static String text(RestoreMachine.Result r) {
+    return warnings(r.warnings())
+        + (r.copy()
+                ? "%s on %s is a copy as of %s, with its network links down"
+                : "%s on %s was restored to %s, on new disks")
+            .formatted(r.vm(), r.host(), time(r.time()))
+        + (r.started() ? "; it was started, and all its data has arrived" : "\nnext, on %s: virsh start %s".formatted(r.host(), r.vm()))
+        + optional("\nthe replaced disks are unchanged; to switch back to them: virsh define %s", r.former());
+  }
+
+  private static String warnings(List<String> warnings) {
+    return warnings.stream().map(one -> "warning: " + Quantity.times(one) + "\n").collect(Collectors.joining());
   }
 
   private static String text(RestoreSource.Result r) {

@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -52,13 +53,16 @@ import picocli.CommandLine.Spec;
       "",
       "'restore' runs in your own group: the newest point of --volume is restored to a"
           + " scratch file on the archive, read back and compared, and the file is deleted."
-          + " 'report' shows how long the restore took and how old the point was."
+          + " 'report' shows how long the restore took and how old the point was.",
+      "",
+      "'restore --vm' boots a copy of a virtual machine from its newest backup, without a network, waits for its guest agent, and removes the copy. Without an agent, it keeps a screenshot and exits with 3. 'vm list' shows the last result."
     },
     footer = {
       "  backstay drill archive-lost",
       "  backstay drill all",
       "  backstay drill leader-lost",
       "  backstay drill restore --volume vol0",
+      "  backstay drill restore --vm web",
       "  backstay drill report"
     })
 public final class DrillCommand extends ShellCommand {
@@ -78,6 +82,24 @@ public final class DrillCommand extends ShellCommand {
       paramLabel = "SERVER",
       description = "For 'restore': use this archive instead of the primary archive.")
   private String archive;
+
+  @ArgGroup(exclusive = false)
+  private Machine machine;
+
+  /** The options of 'restore --vm'. */
+  static final class Machine {
+    @Option(names = "--vm", required = true, paramLabel = "VM", description = "For 'restore': the virtual machine to boot.")
+    private String name;
+
+    @Option(names = "--on", paramLabel = "HOST", description = "Boot the copy on this host. Default: the VM's own.")
+    private String host;
+
+    @Option(names = "--to", paramLabel = "DIR", description = "Directory on that host for the copy's temporary files.")
+    private String directory;
+
+    @Option(names = "--timeout", paramLabel = "TIME", description = "How long to wait for the guest. Default: 10m, or 1m without an agent.")
+    private String timeout;
+  }
 
   @Option(
       names = "--size",
@@ -99,8 +121,12 @@ public final class DrillCommand extends ShellCommand {
   public Integer call() throws Exception {
     if (kind.equals("report")) return answerReport();
     boolean isRestore = kind.equals("restore");
+    if (machine != null && (!isRestore || volume != null || archive != null))
+      throw new ParameterException(spec.commandLine(), "--vm applies only to 'drill restore', without --volume and --archive");
+    if (machine != null)
+      return run(shell.client().machines().drill(machine.name, Optional.ofNullable(machine.host), machine.directory, machine.timeout));
     if (isRestore && volume == null)
-      throw new ParameterException(spec.commandLine(), "'drill restore' requires --volume NAME");
+      throw new ParameterException(spec.commandLine(), "'drill restore' requires --volume NAME or --vm VM");
     if (!isRestore && (volume != null || archive != null))
       throw new ParameterException(
           spec.commandLine(), "--volume and --archive apply only to 'drill restore'");

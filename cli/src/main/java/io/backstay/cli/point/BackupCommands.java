@@ -1,5 +1,6 @@
 package io.backstay.cli.point;
 
+import io.backstay.model.Names;
 import io.backstay.cli.command.AtOnce;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
@@ -33,7 +34,7 @@ public final class BackupCommands {
     @Parameters(
         paramLabel = "NAME",
         arity = "1..*",
-        description = "Names of volumes. '*' matches any characters.")
+        description = "Names of volumes. '*' matches any characters; vm:NAME selects a virtual machine.")
     List<String> volumes;
 
     @Mixin BackupOptions options;
@@ -44,7 +45,7 @@ public final class BackupCommands {
     @Override
     public Integer call() throws Exception {
       String names = String.join(",", volumes);
-      if (!names.contains("*") && !names.contains(",")) return run(input(names), options.stay());
+      if (!Names.isSeveral(names)) return run(input(names), options.stay());
       Map<String, Object> with = new TreeMap<>();
       if (options.rateLimit != null) with.put("rateLimit", options.rateLimit);
       if (options.archive != null) with.put("archive", options.archive);

@@ -1,5 +1,6 @@
 package io.backstay.cli.process;
 
+import io.backstay.host.vm.Hypervisor;
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.KitsOnDisks;
 import io.backstay.archive.PooledArchive;
@@ -24,7 +25,7 @@ import io.backstay.host.group.MachineFiles;
 import io.backstay.host.group.Version;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.supervisor.DirectoryLock;
-import io.backstay.host.vm.VmDevices;
+
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -161,17 +162,22 @@ public final class RoleProcess {
         yield new CatalogNode(
             config.name(), service, directory, key, new ProcessSite(config, process), time);
       }
-      case STORAGE ->
-          new StorageService(
-              parts(process, directory), LinuxSharedMemories.ofThisMachine(), door(process));
-      case PROXY -> new ProxyService(parts(process, directory));
-      case ARCHIVE -> archive(process, parts(process, directory));
+      case STORAGE -> storage(process, directory);
+      case PROXY -> new ProxyService(parts(process, directory, files()));
+      case ARCHIVE -> archive(process, parts(process, directory, files()));
       case WORKER -> new WorkerService(config, process, commandLog(), time);
       case GATEWAY -> new GatewayService(config, process, time);
       case OPERATOR, CLIENT ->
           throw new IllegalArgumentException(
               "%s: %s is not a server role".formatted(config.name(), config.role().word()));
     };
+  }
+
+  private RoleService storage(ServerProcess process, Directory directory) throws IOException, RefusedException {
+    var self = new Hypervisor.Server(config.name(), Path.of(config.directory()), process.servers(), process.authority());
+    Hypervisor machines = new Hypervisor(self, files(), tools(), time);
+    return new StorageService(
+        parts(process, directory, machines.devices()), LinuxSharedMemories.ofThisMachine(), door(process), machines);
   }
 
   private RoleService archive(ServerProcess process, RoleParts own)
@@ -215,21 +221,13 @@ public final class RoleProcess {
     return door;
   }
 
-  private RoleParts parts(ServerProcess process, Directory directory)
-      throws IOException, RefusedException {
+  private Devices files() {
     Devices all = new LinuxDevices(time);
-    Devices files =
-        failures.map(injected -> injected.disk(Path.of(config.directory())).over(all)).orElse(all);
-    Tools tools = tools();
-    Devices devices =
-        config.role() == Role.STORAGE
-            ? new VmDevices(
-                files,
-                tools,
-                Hooks.of(tools, Path.of(config.directory())),
-                time,
-                Cbor.hash(config.directory()).substring(0, 8))
-            : files;
+    return failures.map(injected -> injected.disk(Path.of(config.directory())).over(all)).orElse(all);
+  }
+
+  private RoleParts parts(ServerProcess process, Directory directory, Devices devices)
+      throws IOException, RefusedException {
     PathUses uses =
         new PathUses(
             MachineFiles.pathUses(), devices, config, directory, MachineFiles.ofGroup(config));

@@ -29,6 +29,7 @@ import picocli.CommandLine.Parameters;
       "  backstay schedule add nightly --run backup --volumes vol0,vol1 --at 23:30",
       "  backstay schedule add hourly --run backup-hash --volumes '*' --every 1h --at-once 8",
       "  backstay schedule add check --run verify --volumes '*' --at 04:00 --time-zone UTC",
+      "  backstay schedule add boot-test --run drill-vm --volumes 'vm:*' --every 7d",
       "  backstay schedule add quiet-hours --run replicate --to a1 --volumes '*' --every 1h"
           + " --window 22:00-06:00 --rate-limit 50MiB/s"
     })
@@ -53,7 +54,7 @@ final class AddSchedule extends ShellCommand {
       names = "--volumes",
       required = true,
       paramLabel = "NAMES",
-      description = "Volumes, separated by commas. '*' matches any characters.")
+      description = "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
   private String volumes;
 
   @Option(
@@ -109,6 +110,9 @@ final class AddSchedule extends ShellCommand {
               + " fewer of the other points.")
   private boolean merge;
 
+  @Option(names = "--timeout", paramLabel = "TIME", description = "For drill-vm: how long to wait for each guest's agent. Default: 10m.")
+  private String timeout;
+
   @Mixin private AtOnce atOnce;
 
   @Override
@@ -138,6 +142,11 @@ final class AddSchedule extends ShellCommand {
     if (merge && kind != RunKind.REPLICATE)
       throw new IllegalArgumentException("--merge applies only to replicate");
     if (merge) fields.put("merge", true);
+    if (timeout != null) {
+      if (kind != RunKind.DRILL_VM) throw new IllegalArgumentException("--timeout applies only to drill-vm");
+      Span.parse(timeout);
+      fields.put("timeout", timeout);
+    }
     if (rateLimit != null) {
       if (!LIMITED.contains(kind))
         throw new IllegalArgumentException("--rate-limit does not apply to " + kind);

@@ -1,115 +1,135 @@
 package io.backstay.cli.vm;
 
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.LocalTime;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.host.vm.MachineRestore;
-import java.nio.file.Path;
 import java.util.Optional;
-import picocli.CommandLine.ArgGroup;
+import java.nio.file.Path;
+import io.backstay.model.RefusalCode;
+import java.io.IOException;
+import io.backstay.model.RefusedException;
+import io.backstay.cli.command.Confirmation;
+import io.backstay.client.machine.MachineRestore;
+import java.util.ArrayList;
+import picocli.CommandLine.Parameters;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.model.Refusal;
+import io.backstay.wire.MachinePreview;
+import io.backstay.cli.terminal.Quantity;
+import java.util.List;
+import io.backstay.cli.terminal.LocalTime;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** {@code vm restore}. */
 @Command(
     name = "restore",
     description = {
-      "Restore a virtual machine's definition and all its disks to the same moment in time."
-          + " Default: the newest moment at which all disks have a point.",
-      "With --as, a new VM is created alongside the original. Its network links are down so"
-          + " that it does not disturb the original.",
-      "With --in-place, the restored disks are attached to the VM itself, which must be shut"
-          + " down. The current disk files are left unchanged, and the VM keeps any disks that are"
-          + " not backed up."
+      "Restore a virtual machine's definition and all its disks to the same moment. Default: the newest moment at which all disks have a point. If the command is interrupted, the restore continues; repeat the command to follow it.",
+      "With --as, a new VM is created. Its network links are down so that it does not disturb the original.",
+      "With --in-place, the restored disks are attached to the VM itself, which must be shut down. The current disk files are left unchanged, and the VM keeps any disks that are not backed up.",
+      "With --on alone, the VM moves to that host and is backed up from there. Its own host must confirm that it is off, or be named with --lost; otherwise, you get a copy."
     },
     footer = {
       "  backstay vm restore web --as web-test --start",
-      "  backstay vm restore web --as web-test --at '2026-11-21 08:00' --to /srv/images",
-      "  backstay vm restore web --in-place --at '2026-11-21 08:00'"
+      "  backstay vm restore web --in-place --at '2026-11-21 08:00'",
+      "  backstay vm restore web --on h2 --lost h1 --start"
     })
 final class RestoreMachineCommand extends ShellCommand {
 
-  @Parameters(
-      paramLabel = "VM",
-      description =
-          "Name or UUID of the virtual machine. You can also restore a VM that no longer exists.")
+  @Parameters(paramLabel = "VM", description = "Name or UUID of the virtual machine. You can also restore a VM that no longer exists.")
   private String name;
 
-  @ArgGroup(multiplicity = "1")
-  private Which which;
+  @Option(names = "--as", paramLabel = "NAME", description = "Create a new virtual machine with this name.")
+  private String newName;
 
-  /** Exactly one of these options is required. */
-  static final class Which {
-    @Option(
-        names = "--as",
-        paramLabel = "NAME",
-        description = "Create a new virtual machine with this name.")
-    private String newName;
+  @Option(names = "--in-place", description = "Attach the restored disks to the VM itself, which must be shut down.")
+  private boolean inPlace;
 
-    @Option(
-        names = "--in-place",
-        description = "Attach the restored disks to the VM itself, which must be shut down.")
-    private boolean inPlace;
-  }
+  @Option(names = "--on", paramLabel = "HOST", description = "The host that gets the VM. Default: the VM's own host.")
+  private String host;
 
-  @Option(
-      names = "--at",
-      paramLabel = "TIME",
-      description =
-          "Restore to the latest backup before this time, such as '2026-11-21" + " 08:00'.")
+  @Option(names = "--lost", paramLabel = "HOST", description = "The VM's own host. You confirm that it is switched off or destroyed.")
+  private String lost;
+
+  @Option(names = "--at", paramLabel = "TIME", description = "Restore the last backup up to this time, such as '2026-11-21 08:00'.")
   private String at;
+
+  @Option(names = "--archive", paramLabel = "SERVER", description = "Read from this archive. Default: any that has the moment.")
+  private String archive;
 
   @Option(
       names = "--to",
       paramLabel = "DIR",
-      defaultValue = "/var/lib/libvirt/images",
-      description = "Directory on this host for the new disks. Default: ${DEFAULT-VALUE}.")
+      description = "Directory for the new disks, on the host that gets the VM. Default: that of its present disks, or /var/lib/libvirt/images.")
   private Path directory;
 
-  @Option(
-      names = "--start",
-      description =
-          "Start the VM immediately. Its data is copied while it runs, so the archive must be"
-              + " on this host.")
+  @Option(names = "--without", split = ",", paramLabel = "TARGET", description = "Do not restore these disks, such as vdb.")
+  private List<String> without = List.of();
+
+  @Option(names = "--start", description = "Start the VM immediately. Its data is copied while it runs.")
   private boolean starts;
+
+  @Option(names = "--dry-run", description = "Check the host and show what would be restored. Change nothing.")
+  private boolean dryRun;
+
+  @Option(names = "--yes", description = "Approve host devices, paths and QEMU arguments, or a copy, without asking.")
+  private boolean yes;
+
+  @Option(names = "--detach", description = "Start the restore and return without waiting for it.")
+  private boolean detach;
 
   @Override
   public Integer call() throws Exception {
     var request =
-        new MachineRestore.Request(
-            name,
-            Optional.ofNullable(which.newName),
-            Optional.ofNullable(at)
-                .map(text -> LocalTime.ofThisMachine().read(text, shell.time().now())),
-            directory.toAbsolutePath().normalize(),
-            starts);
-    MachineRestore.Restored restored =
         new MachineRestore(
-                shell.localGroup(), VmCommands.libvirt(shell), request, new RunPrinter(shell))
-            .run(shell::note);
-    for (String warning : restored.warnings())
-      shell.output().say("warning: " + Quantity.times(warning));
-    print(restored, this::text);
-    return 0;
+            name,
+            Optional.ofNullable(newName),
+            inPlace,
+            Optional.ofNullable(host),
+            Optional.ofNullable(lost),
+            Optional.ofNullable(at).map(text -> LocalTime.ofThisMachine().read(text, shell.time().now())),
+            Optional.ofNullable(archive),
+            Optional.ofNullable(directory).map(path -> path.toAbsolutePath().normalize().toString()),
+            starts,
+            without);
+    MachineRestore.Prepared prepared = shell.client().machines().previewRestore(request);
+    if (dryRun) {
+      MachinePreview preview =
+          prepared.preview().orElseThrow(() -> new RefusedException(RefusalCode.ALREADY_RUNNING, "this restore is already running"));
+      print(preview, _ -> text(prepared, preview));
+      return 0;
+    }
+    confirm(questions(prepared));
+    return run(prepared.input(), RunPrinter.Stay.of(detach));
   }
 
-  private String text(MachineRestore.Restored restored) {
-    String next = starts ? "" : "%nnext: virsh start %s".formatted(restored.vm());
-    if (!which.inPlace)
-      return "%s: a copy of the virtual machine %s as of %s, with its network links down%s"
-          .formatted(restored.vm(), name, Quantity.time(restored.time()), next);
-    return "%s was restored to %s, on new disks%s%s"
-        .formatted(
-            restored.vm(),
-            Quantity.time(restored.time()),
-            next,
-            restored
-                .former()
-                .map(
-                    "%nthe replaced disks are unchanged; to switch back to them: virsh define %s"
-                        ::formatted)
-                .orElse(""));
+  private static String text(MachineRestore.Prepared prepared, MachinePreview preview) {
+    List<String> lines = new ArrayList<>();
+    lines.add("would restore %s on %s to %s".formatted(preview.vm(), prepared.host(), Quantity.time(preview.time())));
+    for (MachinePreview.Disk disk : preview.disks())
+      lines.add("  %s: %s from %s to %s".formatted(disk.target(), Quantity.bytes(disk.sizeBytes()), disk.copies().getFirst().archive(), disk.path()));
+    preview.warnings().forEach(warning -> lines.add("warning: " + Quantity.times(warning)));
+    lines.addAll(questions(prepared));
+    return String.join("\n", lines);
+  }
+
+  /** What the operator has not asked for, and must agree to. */
+  private static List<String> questions(MachineRestore.Prepared prepared) {
+    List<String> lines = new ArrayList<>();
+    prepared.whyCopy().ifPresent(why -> lines.add("the restored VM will be a copy with its network links down: " + why));
+    for (String resource : prepared.preview().map(MachinePreview::hostResources).orElse(List.of()))
+      lines.add("the VM will get access to this on %s: %s".formatted(prepared.host(), resource));
+    return lines;
+  }
+
+  private void confirm(List<String> questions) throws RefusedException, IOException {
+    if (questions.isEmpty()) return;
+    if (!yes && !shell.answers())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.GRANT_REQUIRED, "the restore needs your confirmation")
+              .attempted("restore " + name)
+              .found(String.join(System.lineSeparator(), questions))
+              .next("add --yes to confirm"));
+    questions.forEach(shell.output()::say);
+    if (!yes) Confirmation.type(shell, "Type 'yes' to continue: ", "yes");
   }
 }

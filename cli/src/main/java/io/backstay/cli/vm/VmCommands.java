@@ -1,29 +1,25 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.RetentionText;
-import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Table;
-import io.backstay.device.Tools;
-import io.backstay.host.vm.Libvirt;
-import io.backstay.host.vm.MachineAddition;
-import io.backstay.host.vm.Machines;
-import io.backstay.model.RefusedException;
-import io.backstay.workflow.Span;
+import java.util.Locale;
+import io.backstay.wire.MachineFacts;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import io.backstay.cli.terminal.Table;
+import picocli.CommandLine.Mixin;
+import io.backstay.client.machine.MachineClient;
+import java.util.ArrayList;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.command.Shell;
+import picocli.CommandLine.Parameters;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
-/** {@code vm list | add | restore}. */
+/** {@code vm list | add | exclude | restore}. */
 @Command(
     name = "vm",
-    description = "Back up the disks of running virtual machines (QEMU with libvirt).",
+    description = "Back up and restore virtual machines (QEMU with libvirt) on any host.",
     footer = {
       "  backstay vm list",
       "  backstay vm add web --schedule 1h",
@@ -36,120 +32,100 @@ public final class VmCommands {
   public static CommandLine of(Shell shell) {
     return new CommandLine(new VmCommands())
         .addSubcommand(new ListMachines().in(shell))
-        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new AddMachineCommand().in(shell))
+        .addSubcommand(new Exclude().in(shell))
         .addSubcommand(new RestoreMachineCommand().in(shell));
   }
 
-  static Libvirt libvirt(Shell shell) throws RefusedException {
-    Tools tools = new Tools(shell.path());
-    tools.require(Libvirt.PACKAGE, Libvirt.PROGRAM);
-    return new Libvirt(tools);
+  /** Selects one VM, or all. */
+  static final class Which {
+    @Parameters(arity = "0..1", paramLabel = "VM", description = "Name or UUID of the virtual machine, as shown by 'vm list'.")
+    private String name;
+
+    @Option(names = "--all", description = "Instead of one VM: the setting for all VMs, including those defined later.")
+    private boolean all;
+
+    @Option(names = "--on", paramLabel = "HOST", description = "Only on this host, or with this storage server. Default: all hosts.")
+    private String host;
+
+    /** Empty for all. */
+    Optional<String> vm() {
+      if (all == (name != null)) throw new IllegalArgumentException("specify either a virtual machine or --all");
+      return Optional.ofNullable(name);
+    }
+
+    Optional<String> on() {
+      return Optional.ofNullable(host);
+    }
   }
 
   @Command(
       name = "list",
-      description =
-          "List this host's virtual machines, their disks, and each disk's newest restorable"
-              + " point.",
-      footer = "  backstay vm list -o json")
+      description = "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
+      footer = {"  backstay vm list", "  backstay vm list --on h2 -o json"})
   static final class ListMachines extends ShellCommand {
+
+    @Option(names = "--on", paramLabel = "HOST", description = "Only the VMs of this host.")
+    private String host;
 
     @Override
     public Integer call() throws Exception {
-      List<Machines.Listed> machines = Machines.list(libvirt(shell), shell.client());
-      shell.output().list(machines, () -> text(machines));
-      return 0;
+      return print(shell.client().machines().list(Optional.ofNullable(host)), ListMachines::text, "list the virtual machines");
     }
 
-    private static String text(List<Machines.Listed> machines) {
-      if (machines.isEmpty()) return Machines.NONE;
-      Table table = new Table("vm", "state", "disk", "size", "volume", "newest restorable");
-      for (Machines.Listed machine : machines) {
-        for (Machines.ListedDisk disk : machine.disks())
+    private static String text(List<MachineClient.Listed> machines) {
+      if (machines.isEmpty()) return MachineClient.NONE;
+      Table table = new Table("vm", "host", "state", "disk", "size", "volume", "newest restorable");
+      List<String> notes = new ArrayList<>();
+      for (MachineClient.Listed machine : machines) {
+        String state = machine.state().name().toLowerCase(Locale.ROOT);
+        if (machine.disks().isEmpty()) table.row(machine.name(), machine.host(), state, null, null, null, null);
+        for (MachineClient.ListedDisk disk : machine.disks()) {
           table.row(
               machine.name(),
-              machine.running() ? "running" : "off",
+              machine.host(),
+              state,
               disk.target(),
-              disk.problem().isPresent() ? null : Quantity.bytes(disk.sizeBytes()),
-              disk.volume().orElse(null),
+              disk.sizeBytes().map(Quantity::bytes).orElse(null),
+              disk.excluded() ? "(excluded)" : disk.volume().orElse(null),
               disk.newestRestorable().map(point -> Quantity.time(point.time())).orElse(null));
+          if (!disk.excluded()) disk.problem().ifPresent(problem -> notes.add("! " + problem));
+        }
+        for (MachineFacts.Omission omission : machine.omissions())
+          notes.add("! %s of %s: %s".formatted(omission.part(), machine.name(), omission.words()));
+        machine.drill().ifPresent(drill -> notes.add("last drill of %s, %s: %s".formatted(machine.name(), Quantity.time(drill.time()), text(drill))));
       }
-      return table
-          + machines.stream()
-              .flatMap(machine -> machine.disks().stream())
-              .flatMap(disk -> disk.problem().stream())
-              .map("%n! %s"::formatted)
-              .collect(Collectors.joining());
+      notes.addFirst(table.toString());
+      return String.join("\n", notes);
+    }
+
+    private static String text(MachineFacts.Rehearsal drill) {
+      return switch (drill.outcome()) {
+            case BOOTED -> "booted in " + Quantity.seconds(drill.seconds());
+            case UNCONFIRMED -> "started, not confirmed";
+            case FAILED -> "did not boot";
+          }
+          + drill.screenshot().map("; see %s"::formatted).orElse("");
     }
   }
 
   @Command(
-      name = "add",
-      description =
-          "Add each disk of a local virtual machine as a volume named after the VM: web-vda,"
-              + " web-vdb. The VM's definition also becomes a small volume: web-definition. No data"
-              + " is read unless you specify --schedule. Disks that are already volumes are left"
-              + " unchanged.",
-      footer = {
-        "  backstay vm add web --schedule 1h",
-        "  backstay vm add web --disk vda --archive a0,a1"
-      })
-  static final class Add extends ShellCommand {
+      name = "exclude",
+      description = "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
+      footer = {"  backstay vm exclude scratch-vm", "  backstay vm exclude --all --on h2"})
+  static final class Exclude extends ShellCommand {
 
-    @Parameters(
-        paramLabel = "VM",
-        description = "Name of the virtual machine, as shown by 'vm list'.")
-    private String name;
-
-    @Option(
-        names = "--disk",
-        split = ",",
-        paramLabel = "TARGET",
-        description = "Only these disks, such as vda,vdb. Default: all writable disks.")
-    private List<String> targets;
-
-    @Option(
-        names = "--on",
-        paramLabel = "SERVER",
-        description = "Storage server on this host. Default: the first one.")
-    private String storage;
-
-    @Option(
-        names = "--archive",
-        split = ",",
-        paramLabel = "SERVER",
-        description =
-            "Archives that store the disks; the first one is the primary. Default: Backstay "
-                + "chooses one.")
-    private List<String> archives;
-
-    @Option(
-        names = "--schedule",
-        paramLabel = "TIME",
-        description =
-            "Back up all disks now, and again at this interval: 1h, 1d. Adds a policy named"
-                + " after the VM.")
-    private String interval;
+    @Mixin private Which which;
 
     @Override
     public Integer call() throws Exception {
-      var addition =
-          new MachineAddition(
-              libvirt(shell),
-              name,
-              targets,
-              storage,
-              archives,
-              Optional.ofNullable(interval).map(Span::parse));
-      MachineAddition.Added added =
-          addition.run(shell.client(), new RunPrinter(shell), shell.output()::say);
-      String next =
-          interval == null
-              ? "next: backstay backup full " + String.join(",", added.volumes())
-              : "backed up every " + interval;
       print(
-          added, _ -> "%s: %s; %s".formatted(added.vm(), String.join(", ", added.volumes()), next));
-      RetentionText.tell(shell, added.volumes());
+          shell.client().machines().exclude(which.vm(), which.on()),
+          done ->
+              done.vm()
+                  .map("%s is no longer backed up on %%s; its points are kept"::formatted)
+                  .orElse("new virtual machines on %s are no longer added automatically")
+                  .replace("%s", String.join(", ", done.hosts())));
       return 0;
     }
   }

@@ -1,5 +1,16 @@
 package io.backstay.host.vm;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.backstay.model.VmDisk;
+import java.util.Optional;
+import java.util.Map;
+import io.backstay.seam.Devices;
+import io.backstay.seam.CannotFreezeException;
+import java.util.Set;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import io.backstay.wire.Cbor;
+import com.fasterxml.jackson.databind.JsonNode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.LinuxDevices;
@@ -51,6 +62,7 @@ class GuestAgentTest {
     host = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
     host.switchOff();
     tools.run("mkfs.ext4", "-q", image().toString(), "64M");
+    tools.run("truncate", "-s", "256M", directory.resolve("busy.img").toString());
     Path description = Files.writeString(directory.resolve("linux.xml"), description(guest));
     host.virsh("define", description.toString());
     host.virsh("start", "linux");
@@ -75,13 +87,15 @@ class GuestAgentTest {
       <devices>
         <disk type='file' device='disk'><driver name='qemu' type='raw'/>
           <source file='%2$s'/><target dev='vda' bus='virtio'/></disk>
+        <disk type='file' device='disk'><driver name='qemu' type='raw'/>
+          <source file='%4$s'/><target dev='vdb' bus='virtio'/></disk>
         <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
         <serial type='file'><source path='%3$s'/></serial>
         <memballoon model='none'/>
       </devices>
     </domain>
     """
-        .formatted(guest, image(), console());
+        .formatted(guest, image(), console(), directory.resolve("busy.img"));
   }
 
   private Path image() {
@@ -115,14 +129,10 @@ class GuestAgentTest {
         .count();
   }
 
-  private static VmDevices devices(String path, Path directory) {
-    Tools tools = new Tools(path);
-    return new VmDevices(
-        new LinuxDevices(Time.system()), tools, Hooks.of(tools, directory), Time.system(), "one");
-  }
+  
 
   private FrozenDisk freeze() throws IOException {
-    return devices(host.path(), directory).freeze(disk, List.of(disk)).orElseThrow();
+    return TestMachine.devices(host.path(), directory).freeze(disk, List.of(disk)).orElseThrow();
   }
 
   /** On the disk in use, the journal of the file system would have to be replayed. */
@@ -190,12 +200,68 @@ class GuestAgentTest {
     assertThat(host.leftFiles()).isEmpty();
   }
 
+  /** Rule V11. The guest overwrites a disk of 256 MiB without pause, and the backup never reads. */
+  @ParameterizedTest
+  @CsvSource({
+    "1g,   64, false, it reached its limit",
+    "200m,   , false, the file system has no more room",
+    "400m,   , true,  the file system"
+  })
+  void aGuestThatOutrunsItsScratchSpaceNoticesNothing(
+      String space, Long limitMib, boolean isFilled, String reason, @TempDir Path server) throws Exception {
+    Path scratch = Files.createDirectory(server.resolve("scratch"));
+    Assumptions.assumeTrue(
+        tools.succeeds("mount", "-t", "tmpfs", "-o", "mode=700,size=" + space, "tmpfs", scratch.toString()), "root");
+    try {
+      String uuid = host.virsh("domuuid", "linux");
+      var choice =
+          new MachineSettings.Choice(
+              "linux", true, Set.of(), List.of(), Optional.of(scratch.toString()), Optional.ofNullable(limitMib).map(mib -> mib << 20));
+      new MachineSettings(server.resolve("machines")).update(all -> all.choices().put(uuid, choice));
+      String busy = new VmDisk(uuid, "vdb").path();
+      Devices devices = TestMachine.devices(host.path(), server);
+      
+      host.virsh("qemu-monitor-command", "linux", "--hmp", "qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"write -P 7 0 256M\"");
+
+      devices.freeze(busy, List.of(busy)).orElseThrow();
+      if (isFilled) tools.succeeds("sh", "-c", "cat /dev/zero >" + scratch.resolve("filler"));
+
+      assertThat(inGuest("dd if=/dev/zero of=/dev/vdb bs=4M count=64 oflag=direct")).isZero();
+      assertThat(host.virsh("domblkerror", "linux")).doesNotContain("vdb");
+      assertThatThrownBy(() -> devices.freeze(busy, List.of(busy)))
+          .isInstanceOf(CannotFreezeException.class)
+          .hasMessageContaining(reason);
+      var shortage = new MachineSettings(server.resolve("machines")).get().shortages().get(uuid);
+      assertThat(shortage.failures()).isOne();
+      assertThat(shortage.neededBytes()).isBetween(256L * MIB, 1024L * MIB);
+      for (int look = 0; scratch.toFile().list().length > (isFilled ? 1 : 0); look++)
+        pause(look, "the scratch file stays");
+    } finally {
+      tools.run("umount", "--lazy", scratch.toString());
+    }
+  }
+
+  /** Runs a BusyBox command, and returns its exit code. Fails if the guest is paused meanwhile. */
+  private int inGuest(String command) throws IOException, InterruptedException {
+    JsonNode started = agent("guest-exec", Map.of("path", "/bin/busybox", "arg", command.split(" ")));
+    for (int look = 0; ; look++) {
+      JsonNode status = agent("guest-exec-status", Map.of("pid", started.path("pid").asInt()));
+      if (status.path("exited").asBoolean()) return status.path("exitcode").asInt(-1);
+      pause(look, "the guest does not finish");
+    }
+  }
+
+  private JsonNode agent(String command, Map<String, ?> arguments) throws IOException, InterruptedException {
+    String request = Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
+    return Cbor.json().readTree(host.virsh("qemu-agent-command", "linux", "--timeout", "60", request)).path("return");
+  }
+
   /** A server that starts a backup. */
   static final class Server {
     private Server() {}
 
     public static void main(String[] arguments) throws IOException {
-      devices(arguments[0], Path.of(arguments[1])).freeze(arguments[2], List.of(arguments[2]));
+      TestMachine.devices(arguments[0], Path.of(arguments[1])).freeze(arguments[2], List.of(arguments[2]));
     }
   }
 }

@@ -42,8 +42,7 @@ final class MachineGroup implements AutoCloseable {
   }
 
   /**
-   * Runs a command in its own process, so that it and the servers it starts find the test's {@code
-   * virsh}.
+   * Runs a command in its own process, so that the servers it starts find the test's {@code virsh}.
    */
   JsonNode other(String... arguments) throws Exception {
     int exit = exit(arguments);
@@ -67,8 +66,14 @@ final class MachineGroup implements AutoCloseable {
         new ProcessBuilder(line).redirectOutput(out.toFile()).redirectError(err.toFile());
     builder.environment().put("PATH", machine.path());
     builder.environment().put("BACKSTAY_DIR", directory.resolve("group").toString());
+    builder.environment().put("XDG_CONFIG_HOME", machine.directory().toString());
     builder.environment().put("LC_ALL", "C.UTF-8");
     return builder.start().waitFor();
+  }
+
+  /** The kinds of problem that {@code doctor} finds. */
+  List<String> findings() {
+    return backstay("doctor").json().path("findings").findValuesAsText("kind");
   }
 
   /** Sends SIGKILL. The supervisor restarts the server. */

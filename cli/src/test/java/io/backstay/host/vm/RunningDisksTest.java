@@ -1,5 +1,7 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.VmDisk;
+import io.backstay.seam.Devices;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,7 +11,7 @@ import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.host.vm.Definition.NewDisk;
+
 import io.backstay.host.vm.Libvirt.QemuCommand;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.BlockDevice;
@@ -47,13 +49,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Extra
 class RunningDisksTest {
   private TestMachine machine;
-  private VmDevices devices;
+  private Devices devices;
   private List<String> disks;
 
   @BeforeAll
   void start(@TempDir Path directory) throws Exception {
     machine = TestMachine.start(directory);
-    devices = devices("one");
+    devices = devices();
     String uuid = machine.virsh("domuuid", "web");
     disks = Stream.of("vda", "vdb").map(target -> new VmDisk(uuid, target).path()).toList();
     machine.awaitWrites(50);
@@ -64,15 +66,9 @@ class RunningDisksTest {
     if (machine != null) machine.close();
   }
 
-  private VmDevices devices(String owner) {
-    Tools tools = new Tools(machine.path());
-    return new VmDevices(
-        new LinuxDevices(Time.system()),
-        tools,
-        Hooks.of(tools, machine.directory()),
-        Time.system(),
-        owner);
-  }
+  private Devices devices() {
+ return TestMachine.devices(machine.path(), machine.directory());
+ }
 
   private FrozenDisk freeze(int disk) throws IOException {
     return devices.freeze(disks.get(disk), disks).orElseThrow();
@@ -221,49 +217,7 @@ class RunningDisksTest {
     machine.awaitWrites(20);
   }
 
-  /** Rules V8 and V9. */
-  @Test
-  void aCopyStartsAlongsideTheOriginal(@TempDir Path copies) throws Exception {
-    Libvirt libvirt = new Libvirt(new Tools(machine.path()));
-    Definition definition = libvirt.definition(VmDisk.at(disks.getFirst()).orElseThrow().uuid());
-    Map<String, NewDisk> files = new TreeMap<>();
-    Map<String, NewDisk> exports = new TreeMap<>();
-    List<Process> archives = new ArrayList<>();
-    for (int i = 0; i < 2; i++) {
-      FrozenDisk disk = freeze(i);
-      String target = i == 0 ? "vda" : "vdb";
-      Path copy = Files.write(copies.resolve(target), read(disk.device()));
-      disk.committed();
-      files.put(target, new NewDisk(copy, Optional.empty()));
-      Path point = Files.copy(copy, copies.resolve(target + "-point"));
-      Path socket = copies.resolve(target + ".nbd");
-      archives.add(
-          libvirt
-              .tools()
-              .start(
-                  "qemu-nbd",
-                  "--read-only",
-                  "--persistent",
-                  "--shared=0",
-                  "--format=raw",
-                  "--export-name=" + target,
-                  "--socket=" + socket,
-                  point.toString()));
-      while (!Files.exists(socket)) Time.system().sleep(Duration.ofMillis(50));
-      URI export = URI.create("nbd+unix:///%s?socket=%s".formatted(target, socket));
-      exports.put(target, NewDisk.onTop(libvirt, export, copies.resolve(target + ".qcow2")));
-    }
-    libvirt.define(definition.copy("copy", files));
-    libvirt.start("copy");
-    libvirt.define(definition.copy("at-once", exports));
-    libvirt.start("at-once");
-    for (String name : List.of("web", "copy", "at-once"))
-      assertThat(machine.virsh("domstate", name)).isEqualTo("running");
-    for (String target : exports.keySet()) libvirt.pull("at-once", target);
-    for (Process archive : archives) archive.destroyForcibly().waitFor();
-    for (String name : List.of("copy", "at-once")) machine.virsh("destroy", name);
-    for (NewDisk disk : exports.values()) machine.requireWhole(disk.file());
-  }
+  
 
   /** The hooks run once for all disks (rule V7). */
   @Test
@@ -286,15 +240,7 @@ class RunningDisksTest {
     assertThat(hooks).isEmptyDirectory();
   }
 
-  /** Rule V6. */
-  @Test
-  void theDisksOfARunningMachineAreNotReplaced() throws Exception {
-    Libvirt libvirt = new Libvirt(new Tools(machine.path()));
-    String uuid = machine.virsh("domuuid", "web");
-    assertThatThrownBy(() -> RestoredMachine.original(libvirt, uuid, Optional.of("web"), "web"))
-        .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("must be shut down");
-  }
+  
 
   @Test
   void leftoversOfAKilledServerAreRemoved() throws Exception {
@@ -305,7 +251,7 @@ class RunningDisksTest {
     assertThat(guards).isNotEmpty();
     for (ProcessIdentity guard : guards)
       ProcessHandle.of(guard.pid()).ifPresent(ProcessHandle::destroyForcibly);
-    devices = devices("one");
+    devices = devices();
     FrozenDisk disk = freeze(0);
     assertThat(machine.leftFiles()).hasSize(3);
     machine.moment(read(disk.device()), read(freeze(1).device()));

@@ -88,8 +88,9 @@ class RunningMachineTest {
 
       JsonNode listed = group.other("vm", "list");
       assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
-      assertThat(listed.at("/0/disks/1/volume").asText()).isEqualTo("web-vdb");
-      assertThat(listed.at("/0/disks/1/newestRestorable/gid").asLong()).isPositive();
+      JsonNode web = listed.get(listed.findValuesAsText("name").indexOf("web"));
+      assertThat(web.at("/disks/1/volume").asText()).isEqualTo("web-vdb");
+      assertThat(web.at("/disks/1/newestRestorable/gid").asLong()).isPositive();
       goesBackInPlace(group, machine, second);
     }
   }
@@ -112,8 +113,7 @@ class RunningMachineTest {
     // Other users may write here, so the restore must not use this directory for the definition.
     Path ofOthers = Files.createDirectories(copies.resolve(".web-test.definition/of-others"));
     JsonNode copy =
-        group.other("vm", "restore", "web", "--as", "web-test", "--to", copies.toString());
-    assertThat(Schema.of("vm-restore").misfits(copy)).isEmpty();
+        group.backstay("vm", "restore", "web", "--as", "web-test", "--to", copies.toString()).fitting("vm-restore");
     assertThat(Instant.parse(copy.path("time").asText()))
         .isEqualTo(group.points("web-vda").lastKey());
     assertThat(
@@ -138,6 +138,7 @@ class RunningMachineTest {
   /** The VM's previous disks are left unchanged (rule V6). */
   private void goesBackInPlace(MachineGroup group, TestMachine machine, long moment)
       throws Exception {
+    assertThat(group.refused("vm", "restore", "web", "--in-place")).contains("must be shut down");
     machine.switchOff();
     List<byte[]> before = machine.disks();
     JsonNode back =
@@ -157,11 +158,21 @@ class RunningMachineTest {
    */
   private void startsAnotherMachineAtOnce(MachineGroup group, TestMachine machine, Path copies)
       throws Exception {
-    group.other("vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString());
-    assertThat(machine.virsh("domstate", "now")).isEqualTo("running");
-    // The point from which single files were read stays open for a while.
-    assertThat(group.backstay("export", "--list").fitting("export-list"))
-        .allMatch(export -> export.path("name").asText().startsWith("read-"));
+    Path held = machine.before("blockpull", "exit 1");
+    group.backstay("vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString(), "--detach");
+    LiveGroup.await("the start", () -> machine.isActive("now"));
+    for (String server : List.of("s0", "a0", "w0")) group.kill(server);
+    assertThat(machine.virsh("domblkerror", "now")).doesNotContain("vd");
+    // A guest that is switched off before its data has arrived gets that data all the same.
+    machine.virsh("destroy", "now");
+    CompletableFuture<LiveGroup.Ran> repeated =
+        CompletableFuture.supplyAsync(() -> group.backstay("run", "wait", "restore-machine/web/s0/now"));
+    LiveGroup.await("the paused start", () -> machine.isActive("now"));
+    Files.delete(held);
+    repeated.join().fitting("vm-restore");
+    assertThat(machine.virsh("domstate", "now")).isEqualTo("shut off");
+    assertThat(copies).isDirectoryNotContaining("glob:**/.backstay-*");
+    machine.virsh("start", "now");
     machine.virsh("destroy", "now");
     for (String target : new String[] {"vda", "vdb"})
       machine.requireWhole(copies.resolve("now-%s.qcow2".formatted(target)));

@@ -1,5 +1,7 @@
 package io.backstay.host.vm;
 
+import io.backstay.seam.Devices;
+import io.backstay.device.LinuxDevices;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -330,6 +332,22 @@ final class TestMachine implements AutoCloseable {
         .formatted(directory);
   }
 
+  /**
+   * Defines another VM, which has no guest.
+   *
+   * @param firmware more elements of {@code os}
+   */
+  void define(String name, String firmware, String devices) throws IOException, InterruptedException {
+    String xml =
+        """
+        <domain type='qemu'><name>%s</name><memory unit='MiB'>32</memory>
+          <os><type arch='x86_64' machine='pc'>hvm</type>%s</os><features><acpi/></features>
+          <devices>%s</devices>
+        </domain>
+        """;
+    virsh("define", Files.writeString(at("new.xml"), xml.formatted(name, firmware, devices)).toString());
+  }
+
   Path directory() {
     return directory;
   }
@@ -349,6 +367,15 @@ final class TestMachine implements AutoCloseable {
 
   String virsh(String... arguments) throws IOException, InterruptedException {
     return tools.run("virsh", arguments);
+  }
+
+  /** Whether a VM is running or paused. */
+  boolean isActive(String name) {
+    try {
+      return virsh("list", "--name").lines().anyMatch(name::equals);
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
   }
 
   /** Number of the guest's requests that have failed since it was switched on. */
@@ -452,5 +479,11 @@ final class TestMachine implements AutoCloseable {
     if (daemon == null) return;
     daemon.destroy();
     daemon.waitFor();
+  }
+
+  /** The devices of a storage server that belongs to no group. */
+  static Devices devices(String path, Path directory) {
+    var server = new Hypervisor.Server("s0", directory, null, null);
+    return new Hypervisor(server, new LinuxDevices(Time.system()), new Tools(path), Time.system()).devices();
   }
 }

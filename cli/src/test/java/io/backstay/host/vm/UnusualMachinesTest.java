@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -84,22 +85,27 @@ class UnusualMachinesTest {
     Path odd = Files.write(directory.resolve("odd-b"), new byte[1_000_001]);
     define("odd", disk(image("odd-a", 21), "vda") + disk(odd, "vdb"));
 
-    assertThat(group.refused("vm", "add", "odd")).contains("size of vdb is 1000001 bytes");
+    assertThat(group.refused("vm", "add", "odd")).contains("disk vdb of VM odd is 1000001 bytes");
     assertThat(group.other("volume", "list").toString()).doesNotContain("odd-vda");
   }
 
   @Test
-  void aDetachedDiskIsLeftToTheOperator() throws Exception {
-    define("less", disk(image("less-a", 22), "vda") + disk(image("less-b", 23), "vdb"));
+  void aDetachedDiskKeepsItsPointsAndIsNotAProblem() throws Exception {
+    Path detached = image("less-b", 23);
+    define("less", disk(image("less-a", 22), "vda") + disk(detached, "vdb"));
     group.other("vm", "add", "less", "--schedule", "1d");
     group.other("vm", "add", "less", "--schedule", "1d"); // Repeating it is harmless.
+    Instant before = group.points("less-vdb").lastKey();
     host.virsh("detach-disk", "less", "vdb", "--config");
-    group.refused("backup", "hash", "less-vdb");
 
-    assertThat(group.refused("doctor", "less-vdb"))
-        .contains("reattach the disk to its virtual machine")
-        .doesNotContain("--in-place");
-    group.other("volume", "clear", "less-vdb", "--yes");
+    JsonNode backup = group.other("backup", "hash", "vm:less");
+
+    assertThat(backup.path("nothingToDo").toString()).contains("less-vdb");
+    assertThat(group.other("volume", "show", "less-vdb").findValuesAsText("state")).contains("DETACHED");
+    assertThat(group.backstay("check", "less-vdb", "--warning", "1s").exit()).isZero();
+    assertThat(restore("less", "--as", "less2").path("disks").fieldNames()).toIterable().containsExactly("vda");
+    restore("less", "--as", "less3", "--at", before.toString());
+    assertThat(source("less3", "vdb")).hasSameBinaryContentAs(detached);
   }
 
   @Test
@@ -129,13 +135,12 @@ class UnusualMachinesTest {
     host.virsh("start", "plug", "--paused");
     group.other("vm", "add", "plug", "--schedule", "1d");
     host.virsh("attach-disk", "plug", plugged.toString(), "vdb");
-    group.other("vm", "add", "plug");
     host.virsh(
         "qemu-monitor-command",
         "plug",
         "--hmp",
         "qemu-io -d %s \"write -P 7 0 1M\"".formatted(VDA));
-    group.other("backup", "full", "plug-*");
+    group.other("backup", "hash", "vm:plug");
     host.virsh("destroy", "plug");
 
     restore("plug", "--as", "plug2");
@@ -204,13 +209,11 @@ class UnusualMachinesTest {
     JsonNode listed = group.other("vm", "list");
 
     assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
-    assertThat(listed.findValuesAsText("problem"))
-        .singleElement()
-        .asString()
-        .contains("vdb of VM iso");
+    assertThat(listed.findValuesAsText("problem")).anyMatch(problem -> problem.contains("vdb of VM iso"));
     assertThat(group.refused("backup", "hash", "iso-vdb"))
         .contains("cannot open disk vdb of VM iso");
     group.other("backup", "hash", "iso-vda");
+    assertThat(group.refused("doctor", "iso-definition")).contains("vm-incomplete", "iso-b is missing", "install.iso is not backed up");
   }
 
   @Test
@@ -254,25 +257,22 @@ class UnusualMachinesTest {
   }
 
   private Path image(String name, int seed) throws IOException {
-    byte[] content = new byte[4 << 20];
-    new Random(seed).nextBytes(content);
-    return Files.write(directory.resolve(name), content);
+    return image(directory.resolve(name), seed);
   }
 
-  private static String disk(Path file, String target) {
+  static Path image(Path file, int seed) throws IOException {
+    byte[] content = new byte[4 << 20];
+    new Random(seed).nextBytes(content);
+    return Files.write(file, content);
+  }
+
+  static String disk(Path file, String target) {
     return "<disk type='file'><source file='%s'/><target dev='%s'/></disk>".formatted(file, target);
   }
 
   private void define(String name, String devices) throws Exception {
-    String xml =
-        """
-        <domain type='qemu'><name>%s</name><memory unit='MiB'>32</memory>
-          <os><type arch='x86_64' machine='pc'>hvm</type></os><features><acpi/></features>
-          <devices>%s</devices>
-        </domain>
-        """;
-    host.virsh("define", file(xml.formatted(name, devices)));
-  }
+    host.define(name, "", devices);
+ }
 
   private String file(String xml) throws IOException {
     return Files.writeString(directory.resolve("new.xml"), xml).toString();

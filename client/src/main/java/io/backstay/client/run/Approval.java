@@ -1,5 +1,8 @@
 package io.backstay.client.run;
 
+import io.backstay.model.MachineOrder;
+import io.backstay.wire.Cbor;
+import io.backstay.workflow.RestoreMachine;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.VolumeRecords;
 import io.backstay.model.Grant;
@@ -70,6 +73,11 @@ public final class Approval {
     if (input instanceof ChangeDisk.Input disk) {
       var scope = new GrantScope(disk.work().command(), disk.path(), Optional.of(disk.archive()));
       give(run, disk.volume(), Optional.empty(), scope);
+      return;
+    }
+    if (input instanceof RestoreMachine.Input(MachineOrder order, String _)) {
+      var scope = new GrantScope(MachineOrder.GRANT, Cbor.hash(order), Optional.of(order.storage()));
+      give(run, order.volume(), Optional.empty(), scope);
       return;
     }
     Servers servers = connection.servers();

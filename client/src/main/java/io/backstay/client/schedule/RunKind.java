@@ -9,7 +9,8 @@ public enum RunKind {
   RETAIN("retain", "Retain"),
   VERIFY("verify", "VerifyRestore"),
   VERIFY_SOURCE("verify-source", "VerifySource"),
-  DRILL("drill", "RestoreDrill");
+  DRILL("drill", "RestoreDrill"),
+  DRILL_VM("drill-vm", "MachineDrill");
 
   private final String word;
 

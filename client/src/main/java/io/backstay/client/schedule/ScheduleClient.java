@@ -1,5 +1,8 @@
 package io.backstay.client.schedule;
 
+import io.backstay.workflow.Grants;
+import java.util.function.Function;
+import io.backstay.model.MachineAccess;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.Partial;
@@ -70,11 +73,11 @@ public final class ScheduleClient {
                 0,
                 schedule.volumes(),
                 schedule.kind().workflow,
-                schedule.with(),
-                schedule.when(),
+                fields(schedule), schedule.when(),
                 false,
                 connection.time().now())
-            .withAtOnce(schedule.atOnce());
+            // Each rehearsed VM takes memory from the host's real guests.
+            .withAtOnce(schedule.atOnce().or(() -> Optional.of(1).filter(_ -> schedule.kind() == RunKind.DRILL_VM)));
 
     List<IdleSchedule> idle = IdleSchedule.of(record, all.servers().catalog());
     for (IdleSchedule one : idle)
@@ -95,6 +98,15 @@ public final class ScheduleClient {
     }
     for (IdleSchedule one : idle) warnings.accept("the schedule was added, but " + one.words());
     return publish(record.name(), "added");
+  }
+
+  /** A rehearsal reads a VM's points on its own host, which an operator must permit (rule V17). */
+  private Map<String, Object> fields(NewSchedule schedule) throws IOException {
+    if (schedule.kind() != RunKind.DRILL_VM) return schedule.with();
+    Map<String, Object> fields = new TreeMap<>(schedule.with());
+    var access = new MachineAccess(connection.group(), schedule.volumes(), Optional.empty());
+    fields.put("grant", Grants.encode(connection.signer().sign(access)));
+    return fields;
   }
 
   private void requireFree(String name) throws RefusedException {
@@ -164,6 +176,17 @@ public final class ScheduleClient {
       throws RefusedException, IOException, InterruptedException {
     write(policy.name(), policy.schedules(connection));
     return publish(policy.name(), "added");
+  }
+
+  /**
+   * Like {@link #addPolicy}, but does nothing if the policy already exists with these volumes, this
+   * interval, these copies and this retention.
+   */
+  public void keepPolicy(NewPolicy policy) throws RefusedException, IOException, InterruptedException {
+    Function<List<ScheduleRecord>, ListedPolicy> listed = parts -> ListedPolicy.of(policy.name(), parts, List.of());
+    List<ScheduleRecord> present = all.all().stream().filter(one -> one.policy().equals(Optional.of(policy.name()))).toList();
+    if (present.isEmpty() || !listed.apply(present).equals(listed.apply(policy.schedules(connection))))
+      addPolicy(policy);
   }
 
   private void write(String name, List<ScheduleRecord> schedules)

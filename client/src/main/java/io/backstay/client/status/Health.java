@@ -132,6 +132,7 @@ public record Health(Level level, int volumes, List<Finding> findings) {
 
   /** The findings that have no {@link Problem}: a missing, old or unknown restore point. */
   static List<Finding> about(StatusReport.Volume volume, AgesMax ages) {
+    if (volume.state().equals(StatusReport.DETACHED)) return List.of();
     List<Finding> findings = new ArrayList<>();
     age(volume, ages).ifPresent(findings::add);
     if (volume.protection() == StatusReport.Protection.NONE)

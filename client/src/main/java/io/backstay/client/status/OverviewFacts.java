@@ -98,12 +98,18 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         Health.level(worst),
         Collections.max(volumes.stream().map(OverviewFacts::restorable).toList()),
         worst.protection(),
-        oldest(volumes, OverviewFacts::upTo),
+        oldest(attached(volumes), OverviewFacts::upTo),
         why(worst),
         backup(worst),
         copies(worst).map(Hops.AtArchive::server).toList(),
         oldest(volumes, Volume::proven),
         volumes.stream().mapToLong(Volume::sizeBytes).sum());
+  }
+
+  /** The old points of a detached disk do not make its VM's backup old. */
+  private static List<Volume> attached(List<Volume> volumes) {
+    List<Volume> attached = volumes.stream().filter(one -> !one.state().equals(StatusReport.DETACHED)).toList();
+    return attached.isEmpty() ? volumes : attached;
   }
 
   /** Empty unless all volumes have a time. */

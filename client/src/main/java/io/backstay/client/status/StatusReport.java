@@ -214,7 +214,7 @@ public record StatusReport(
       Optional<String> trouble) {}
 
   /**
-   * @param state from the storage server's state table; UNKNOWN if it is unreachable
+   * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for a VM disk that needs no new points
    * @param nbdUri present for a logged volume while it is served
    * @param log present whenever {@code nbdUri} is
    * @param newestRestorable newest point at the primary archive; empty if there is none, or if the
@@ -309,6 +309,9 @@ public record StatusReport(
 
   /** Name prefix of all states in which a storage keeps the log for an archive. */
   private static final String FOLLOWED = "TARGET";
+
+  /** The state of a volume whose disk was detached from its VM, or excluded (rule V14). */
+  public static final String DETACHED = "DETACHED";
 
   /** The points in time to which the primary archive can restore a volume. */
   public enum Protection {

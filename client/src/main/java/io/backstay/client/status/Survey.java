@@ -1,5 +1,6 @@
 package io.backstay.client.status;
 
+import io.backstay.wire.MachineCommand;
 import io.backstay.diagnosis.NewCopyProblems;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RunProblems;
@@ -58,6 +59,7 @@ public final class Survey {
   private final Map<String, Reply> facts = new ConcurrentHashMap<>();
   private final Map<String, Reply.Volumes> volumes = new ConcurrentHashMap<>();
   private final SortedMap<String, Reply.WorkerFacts> workers = new ConcurrentSkipListMap<>();
+  private final Map<String, Reply.Machines> machines = new ConcurrentHashMap<>();
   private final Map<String, NodeFacts> nodes = new ConcurrentHashMap<>();
   private final Map<String, String> troubles = new ConcurrentHashMap<>();
 
@@ -114,8 +116,9 @@ public final class Survey {
     Gate described = askAll(questionsToNodes());
     Gate others = askAll(elsewhere.stream().<Runnable>map(server -> () -> ask(server)).toList());
     Gate proven = askAll(questionsAboutProofs());
+    Gate listed = askAll(questionsAboutMachines());
     long until = time.nanos() + ANSWER_MAX.toNanos();
-    for (Gate gate : List.of(answered, others, proven, described))
+    for (Gate gate : List.of(answered, others, proven, described, listed))
       gate.await(Duration.ofNanos(Math.max(1, until - time.nanos())));
     if (!host.isFirst()) hearOfTemporal();
     endAnswers();
@@ -137,7 +140,10 @@ public final class Survey {
     StatusReport servers = servers(now, operations.all(), crashes);
     BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
     PoolProblems pools = PoolProblems.of(servers.servers(), host);
-    List<Problem> moved = known.map(MovedSources::in).orElse(List.of());
+    List<Problem> ofSources = new ArrayList<>(known.map(MovedSources::in).orElse(List.of()));
+    known.ifPresent(view -> ofSources.addAll(new MachineProblems(view, machines, schedules, now).all()));
+    Map<Boolean, List<Problem>> byScope =
+        ofSources.stream().collect(Collectors.partitioningBy(one -> one.on().volume().isPresent()));
     GroupDiagnosis.Result diagnosis =
         new GroupDiagnosis(
                 hosts, servers, heard, this::question, all -> askAll(all).await(ANSWER_MAX))
@@ -146,7 +152,7 @@ public final class Survey {
     for (ProtectionRecord record : records()) {
       List<Problem> problems =
           new ArrayList<>(crashes.explain(record, diagnosis.ofVolumes().get(record.volume())));
-      moved.stream().filter(one -> one.concerns(record.volume())).forEach(problems::add);
+      byScope.get(true).stream().filter(one -> one.concerns(record.volume())).forEach(problems::add);
       List<Problem> explained = pools.explain(record, blocked.explain(record.volume(), problems));
       reports.add(new VolumeView(record, heard, explained).report());
     }
@@ -162,7 +168,7 @@ public final class Survey {
         ofNodes.stream().collect(Collectors.partitioningBy(Problem::blocksOtherRepairs));
     return servers.with(
         reports,
-        Stream.of(byUrgency.get(true), ofServers, byUrgency.get(false), runs())
+        Stream.of(byUrgency.get(true), ofServers, byUrgency.get(false), byScope.get(false), runs())
             .flatMap(List::stream)
             .toList());
   }
@@ -283,6 +289,16 @@ public final class Survey {
             () ->
                 question(archive.name(), list, Reply.Operations.class)
                     .ifPresent(operations -> note(() -> proofs.addAll(operations.reports()))))
+        .toList();
+  }
+
+  private List<Runnable> questionsAboutMachines() {
+    return known.stream()
+        .flatMap(view -> MachineProblems.storages(view).stream())
+        .<Runnable>map(storage ->
+            () ->
+                question(storage, new MachineCommand.ListMachines(false), Reply.Machines.class)
+                    .ifPresent(listed -> note(() -> machines.put(storage, listed))))
         .toList();
   }
 

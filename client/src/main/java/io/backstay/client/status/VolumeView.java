@@ -37,8 +37,9 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
             .map(Reply.VolumeFacts::sizeBytes)
             .filter(bytes -> bytes > 0)
             .orElse(record.sizeBytes()),
-        source.map(Reply.VolumeFacts::state).orElse(StatusReport.State.UNKNOWN.name()),
-        log.map(Reply.LogFacts::nbdUri),
+        source
+            .map(facts -> facts.trouble(ReportedProblem.Kind.DETACHED).isPresent() ? StatusReport.DETACHED : facts.state())
+            .orElse(StatusReport.State.UNKNOWN.name()), log.map(Reply.LogFacts::nbdUri),
         log.map(StatusReport.Log::of),
         primary.newestRestorable(),
         primary.upToDateAt(),

@@ -1,5 +1,8 @@
 package io.backstay.host.hook;
 
+import java.util.Optional;
+import java.nio.charset.StandardCharsets;
+import java.io.BufferedReader;
 import io.backstay.device.Tools;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -31,6 +34,18 @@ public record GuardProcess(Process process) {
     String said = process.inputReader().readLine();
     if (READY.equals(said)) return new GuardProcess(process);
     throw new IOException("%s does not start: %s".formatted(NAME, said));
+  }
+
+  /** Sends a line to the script. */
+  public void tell(String line) throws IOException {
+    process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+    process.getOutputStream().flush();
+  }
+
+  /** The next line that the script has printed, if any. Does not wait. */
+  public Optional<String> said() throws IOException {
+    BufferedReader output = process.inputReader();
+    return output.ready() ? Optional.ofNullable(output.readLine()) : Optional.empty();
   }
 
   /** Returns once the cleanup is complete. */

@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.VmDisk;
 import io.backstay.host.vm.Libvirt.Described;
 import io.backstay.nbd.NbdSource;
 import io.backstay.seam.BlockDevice;
@@ -31,7 +32,7 @@ final class Cut {
   private final FrozenDisk.Moment moment;
   private final Set<String> disks;
   private final FrozenDisks frozen;
-  private final Optional<Definition> definition;
+  private final Optional<Bundle> definition;
   private final Set<String> begun = new HashSet<>();
   private final Set<String> read = new HashSet<>();
   private final List<NbdSource> readers = new ArrayList<>();
@@ -41,7 +42,7 @@ final class Cut {
       FrozenDisk.Moment moment,
       Set<String> disks,
       FrozenDisks frozen,
-      Optional<Definition> definition) {
+      Optional<Bundle> definition) {
     this.moment = moment;
     this.disks = disks;
     this.frozen = frozen;
@@ -52,27 +53,25 @@ final class Cut {
    * Captures the VM at this moment.
    *
    * @param owner identifies this server; the same for all of its processes
-   * @param targets disk targets; may include {@link Definition#TARGET}
+   * @param targets disk targets; may include {@link VmDisk#DEFINITION}
+   * @param expected the disks that belong to the moment, even if they cannot be read now
    */
   static Cut begin(
-      Libvirt libvirt,
-      Devices files,
-      Time time,
-      String owner,
-      Described described,
-      List<String> targets)
+      Libvirt libvirt, MachineSettings settings, Devices files, Time time, String owner, Described described, List<String> targets, Set<String> expected)
       throws IOException {
     VirtualMachine machine = described.machine();
     String id = "%016x".formatted(time.random().nextLong());
     List<String> disks =
         targets.stream().filter(target -> machine.disk(target).isPresent()).toList();
-    Optional<Definition> definition =
-        targets.contains(Definition.TARGET)
-            ? Optional.of(described.definition())
-            : Optional.empty();
+    // Read just before the disks are captured, so that a failure leaves nothing to undo.
+    Optional<Bundle> definition = Optional.empty();
+    if (targets.contains(VmDisk.DEFINITION)) {
+      Set<String> excluded = settings.get().excluded(machine.uuid());
+      var accessories = Accessories.of(described.current(), libvirt.home(), excluded).read();
+      definition = Optional.of(new Bundle(described.definition(), Optional.of(expected), accessories));
+    }
     FrozenDisks frozen =
-        machine.isRunning()
-            ? RunningDisks.freeze(libvirt, owner, machine, disks, id)
+        machine.isRunning() && !disks.isEmpty() ? RunningDisks.freeze(libvirt, settings, owner, machine, disks, id)
             : StoppedDisks.show(libvirt, files, machine, disks);
     // Read the clock after the capture, so that no data in a point is newer than the point's time.
     Instant now = time.now().truncatedTo(ChronoUnit.MILLIS);
@@ -85,7 +84,7 @@ final class Cut {
 
   boolean has(String target) {
     boolean isPart =
-        target.equals(Definition.TARGET) ? definition.isPresent() : disks.contains(target);
+        target.equals(VmDisk.DEFINITION) ? definition.isPresent() : disks.contains(target);
     return isPart && !read.contains(target);
   }
 
@@ -99,8 +98,13 @@ final class Cut {
     return !read.containsAll(begun);
   }
 
+  /** Whether an earlier attempt has begun to read the disk. */
+  boolean wasBegun(String target) {
+    return begun.contains(target);
+  }
+
   boolean isOver() {
-    return read.containsAll(disks) && !has(Definition.TARGET);
+    return read.containsAll(disks) && !has(VmDisk.DEFINITION);
   }
 
   Instant time() {
@@ -115,7 +119,7 @@ final class Cut {
    */
   FrozenDisk open(String target, Runnable over) throws IOException {
     begun.add(target);
-    if (target.equals(Definition.TARGET))
+    if (target.equals(VmDisk.DEFINITION))
       return new OpenDisk(target, definition.orElseThrow().disk(), over);
     frozen.check();
     NbdSource reader = NbdSource.connect(frozen.address(target), target);

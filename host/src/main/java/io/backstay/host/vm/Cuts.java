@@ -1,5 +1,9 @@
 package io.backstay.host.vm;
 
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
+import io.backstay.model.VmDisk;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.hook.Hooks.Hook;
 import io.backstay.host.vm.Libvirt.Described;
@@ -36,23 +40,31 @@ final class Cuts {
   private final Hooks hooks;
   private final Time time;
   private final String owner;
-  private final Guard lock = new Guard();
-  private final Map<String, Cut> open = new HashMap<>();
+  private final MachineSettings settings;
 
-  Cuts(Libvirt libvirt, Devices files, Hooks hooks, Time time, String owner) {
+  /** One for each VM, so that a VM that hangs does not hold up the others. */
+  private final Map<String, Guard> locks = new ConcurrentHashMap<>();
+
+  private final Map<String, Cut> open = new ConcurrentHashMap<>();
+
+  Cuts(Libvirt libvirt, MachineSettings settings, Devices files, Hooks hooks, Time time, String owner) {
     this.libvirt = libvirt;
     this.files = files;
     this.hooks = hooks;
     this.time = time;
     this.owner = owner;
+    this.settings = settings;
+  }
+
+  private Guard.Hold lock(String uuid) {
+    return locks.computeIfAbsent(uuid, _ -> new Guard()).hold();
   }
 
   /**
    * @param together targets of all disks being backed up, including this one
    */
   FrozenDisk freeze(VmDisk disk, List<String> together) throws IOException {
-    try (var _ = lock.hold()) {
-      Optional<FrozenDisk> again = again(disk);
+    try (var _ = lock(disk.uuid())) { Optional<FrozenDisk> again = again(disk);
       if (again.isPresent()) return again.get();
       Described described =
           libvirt
@@ -65,10 +77,14 @@ final class Cuts {
         throw new CannotFreezeException(
             "%s no longer has disk %s".formatted(machine.name(), disk.target()),
             "see: backstay vm list");
+      Set<String> expected = new TreeSet<>(together);
+      expected.removeAll(settings.get().excluded(disk.uuid()));
+      expected.add(disk.target());
       List<String> targets = new ArrayList<>();
-      for (String target : together)
+      for (String target : expected)
         if (target.equals(disk.target()) || isReadable(machine, target)) targets.add(target);
-      Cut cut = begin(described, targets);
+      expected.removeIf(target -> machine.disk(target).isEmpty());
+      Cut cut = begin(described, targets, expected);
       open.put(disk.uuid(), cut);
       time.fork("moment of " + machine.name(), () -> watch(disk.uuid(), cut));
       return opened(cut, disk);
@@ -87,10 +103,10 @@ final class Cuts {
     }
   }
 
-  private Cut begin(Described described, List<String> together) throws IOException {
+  private Cut begin(Described described, List<String> together, Set<String> expected) throws IOException {
     VirtualMachine machine = described.machine();
     try (var _ = hooks.run(hook -> machine.isRunning() && isOf(machine, hook))) {
-      return Cut.begin(libvirt, files, time, owner, described, together);
+      return Cut.begin(libvirt, settings, files, time, owner, described, together, expected);
     }
   }
 
@@ -107,8 +123,15 @@ final class Cuts {
     Cut cut = open.get(disk.uuid());
     if (cut == null) return Optional.empty();
     if (cut.has(disk.target())) {
+      boolean wasBegun = cut.wasBegun(disk.target());
       try {
         return Optional.of(opened(cut, disk));
+      } catch (CannotFreezeException e) {
+        // The scratch space ran out. Each backup that was reading fails instead of starting over.
+        cut.wasRead(disk.target());
+        if (wasBegun) throw e;
+        end(disk.uuid(), cut);
+        return Optional.empty();
       } catch (IOException e) {
         // The VM was started or stopped, or somebody aborted the job.
         end(disk.uuid(), cut);
@@ -124,8 +147,7 @@ final class Cuts {
   }
 
   private void wasRead(Cut cut, VmDisk disk) {
-    try (var _ = lock.hold()) {
-      cut.wasRead(disk.target());
+    try (var _ = lock(disk.uuid())) { cut.wasRead(disk.target());
       if (cut.isOver()) end(disk.uuid(), cut);
     }
   }
@@ -136,7 +158,7 @@ final class Cuts {
       long usedNanos = time.nanos();
       while (true) {
         time.sleep(LOOK_EVERY);
-        try (var _ = lock.hold()) {
+        try (var _ = lock(uuid)) {
           if (open.get(uuid) != cut) return;
           if (cut.isRead()) usedNanos = time.nanos();
           Duration wait = cut.isInterrupted() ? FOR_INTERRUPTED : FOR_OTHERS;

@@ -1,8 +1,9 @@
 package io.backstay.host.vm;
 
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import io.backstay.host.group.OwnDirectory;
 import io.backstay.model.RefusedException;
-import io.backstay.nbd.NbdClient;
 import io.backstay.seam.BlockDevice;
 import java.io.IOException;
 import java.io.StringWriter;
@@ -26,21 +27,15 @@ import javax.xml.transform.dom.DOMSource;
 import javax.xml.transform.stream.StreamResult;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
+import org.w3c.dom.Node;
 
-/**
- * The definition of a virtual machine, in libvirt's XML format. It is backed up like an additional
- * disk of the VM (rule V8). That disk contains the XML, padded with zeroes to a fixed size.
- */
+/** The definition of a virtual machine, in libvirt's XML format. */
 record Definition(String xml) {
-  /** Used in place of a disk's target name. */
-  static final String TARGET = "definition";
-
-  static final int SIZE_BYTES = 1 << 18;
-
-  private static final String RECONNECT_SECONDS = "600";
+  /** How long a guest waits for a storage server that serves its disk, before it sees an error. */
+  private static final String RECONNECT_SECONDS = "86400";
 
   /** Elements that VMs cannot share, such as host devices and host directories. */
-  private static final List<String> ORIGINALS = List.of("nvram", "genid", "hostdev", "filesystem");
+  private static final List<String> ORIGINALS = List.of("genid", "hostdev", "filesystem");
 
   /** The child elements of a disk that say where its data is and how to read it. */
   private static final List<String> SOURCE =
@@ -49,10 +44,86 @@ record Definition(String xml) {
   /** The child elements of a disk that could conflict with devices in another definition. */
   private static final List<String> POSITION = List.of("address", "boot", "alias");
 
-  static Definition read(byte[] disk) {
-    int end = 0;
-    while (end < disk.length && disk[end] != 0) end++;
-    return new Definition(new String(disk, 0, end, StandardCharsets.UTF_8));
+  VirtualMachine machine() throws IOException {
+    return VirtualMachine.parse(xml);
+  }
+
+  private Definition edited(Consumer<Element> edit) throws IOException {
+    Element domain = VirtualMachine.root(xml);
+    edit.accept(domain);
+    return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /** This definition under another UUID. libvirt requires that SMBIOS shows the same one. */
+  Definition withUuid(String uuid) throws IOException {
+    return edited(domain -> {
+      remove(domain, "uuid");
+      child(domain, "uuid").setTextContent(uuid);
+      for (Element entry : VirtualMachine.elements(domain, "entry"))
+        if (entry.getAttribute("name").equals("uuid")) entry.setTextContent(uuid);
+    });
+  }
+
+  /** This definition with the UEFI variables in the given file. */
+  Definition withNvram(Path file) throws IOException {
+    return edited(domain -> {
+      Element os = VirtualMachine.first(domain, "os").orElseGet(() -> child(domain, "os"));
+      Element nvram = VirtualMachine.first(os, "nvram").orElseGet(() -> child(os, "nvram"));
+      nvram.removeAttribute("type");
+      nvram.setTextContent(file.toString());
+    });
+  }
+
+  /** The files in the read-only drives, by target. */
+  Map<String, String> media() throws IOException {
+    Map<String, String> media = new TreeMap<>();
+    drives(VirtualMachine.root(xml))
+        .forEach((target, drive) -> {
+          if (!VirtualMachine.isWritable(drive))
+            VirtualMachine.attribute(VirtualMachine.first(drive, "source"), "file")
+                .ifPresent(file -> media.put(target, file));
+        });
+    return media;
+  }
+
+  /** This definition with a raw image in a read-only drive, if it has such a drive. */
+  Definition withMedium(String target, Path file) throws IOException {
+    return edited(domain -> {
+      Element drive = drives(domain).get(target);
+      if (drive != null && !VirtualMachine.isWritable(drive)) insert(drive, file, "raw");
+    });
+  }
+
+  /** Empties a CD drive. Any other read-only drive cannot be empty, and is removed. */
+  Definition withoutMedium(String target) throws IOException {
+    return edited(domain -> {
+      Element drive = drives(domain).get(target);
+      if (drive.getAttribute("device").equals("cdrom")) SOURCE.forEach(part -> remove(drive, part));
+      else drive.getParentNode().removeChild(drive);
+    });
+  }
+
+  /** This definition without any connection to other hosts, and with a screen to photograph. */
+  Definition isolated() throws IOException {
+    return edited(domain -> {
+      for (String device : List.of("interface", "vsock", "redirdev", "smartcard", "shmem"))
+        for (Element element : VirtualMachine.elements(domain, device))
+          element.getParentNode().removeChild(element);
+      if (VirtualMachine.elements(domain, "video").isEmpty())
+        child(child(VirtualMachine.first(domain, "devices").orElseThrow(), "video"), "model")
+            .setAttribute("type", "vga");
+    });
+  }
+
+  /** Whether a disk of this definition has the socket in its backing chain. */
+  boolean readsFrom(Path socket) throws IOException {
+    return VirtualMachine.elements(VirtualMachine.root(xml), "host").stream()
+        .anyMatch(host -> host.getAttribute("socket").equals(socket.toString()));
+  }
+
+  /** This definition after the disk's own file has received all its data. */
+  Definition withoutBacking(String target) throws IOException {
+    return edited(domain -> remove(drives(domain).get(target), "backingStore"));
   }
 
   /**
@@ -71,7 +142,8 @@ record Definition(String xml) {
       remove(link, "link");
       child(link, "link").setAttribute("state", "down");
     }
-    // The sockets and NVRAM belong to the original; libvirt creates new ones.
+    // The sockets and the NVRAM file belong to the original; libvirt creates new ones.
+    for (Element nvram : VirtualMachine.elements(domain, "nvram")) nvram.setTextContent("");
     for (Element channel : VirtualMachine.elements(domain, "channel")) remove(channel, "source");
     // Otherwise, both VMs would write to the same file.
     for (String port : List.of("serial", "console", "parallel"))
@@ -162,7 +234,7 @@ record Definition(String xml) {
     return copy;
   }
 
-  private static Map<String, Element> drives(Element domain) {
+  static Map<String, Element> drives(Element domain) {
     Map<String, Element> drives = new LinkedHashMap<>();
     for (Element devices : VirtualMachine.first(domain, "devices").stream().toList())
       for (Element disk : VirtualMachine.elements(devices, "disk")) drives.put(target(disk), disk);
@@ -196,43 +268,34 @@ record Definition(String xml) {
   }
 
   /**
-   * @param file a raw image, or a qcow2 overlay on top of an export
-   * @param export address of a point exported by an archive on this host; empty if the file holds
+   * @param file a raw image, or a qcow2 overlay on top of the socket
+   * @param socket serves the point over NBD, under the socket's file name; empty if the file holds
    *     all the data
    */
-  record NewDisk(Path file, Optional<URI> export) {
-    /** Creates an overlay that stores the new VM's writes and reads other data from the export. */
-    static NewDisk onTop(Libvirt libvirt, URI export, Path file)
-        throws RefusedException, IOException {
-      OwnDirectory.require(file.getParent()); // qemu-img follows links (rule U5)
-      if (Files.exists(file)) throw new FileAlreadyExistsException(file.toString());
-      String below = export.toString();
-      libvirt.run(
-          "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", below, file.toString());
-      return new NewDisk(file, Optional.of(export));
-    }
+  record NewDisk(Path file, Optional<Path> socket) {}
+
+  private static void insert(Element drive, Path file, String format) {
+    drive.setAttribute("type", "file");
+    for (String old : SOURCE) remove(drive, old);
+    VirtualMachine.first(drive, "driver")
+        .orElseGet(() -> child(drive, "driver"))
+        .setAttribute("type", format);
+    child(drive, "source").setAttribute("file", file.toString());
   }
 
   private static void use(Element disk, NewDisk newDisk) {
-    disk.setAttribute("type", "file");
     disk.setAttribute("device", "disk");
-    for (String old : SOURCE) remove(disk, old);
-    VirtualMachine.first(disk, "driver")
-        .orElseGet(() -> child(disk, "driver"))
-        .setAttribute("type", newDisk.export().isPresent() ? "qcow2" : "raw");
-    child(disk, "source").setAttribute("file", newDisk.file().toString());
-    if (newDisk.export().isEmpty()) return;
+    insert(disk, newDisk.file(), newDisk.socket().isPresent() ? "qcow2" : "raw");
+    if (newDisk.socket().isEmpty()) return;
     Element below = child(disk, "backingStore");
     below.setAttribute("type", "network");
     child(below, "format").setAttribute("type", "raw");
     Element source = child(below, "source");
     source.setAttribute("protocol", "nbd");
-    source.setAttribute("name", newDisk.export().get().getPath().substring(1));
+    source.setAttribute("name", newDisk.socket().get().getFileName().toString());
     Element host = child(source, "host");
     host.setAttribute("transport", "unix");
-    host.setAttribute(
-        "socket", NbdClient.address(newDisk.export().get().toString()).getPath().toString());
-    // If the archive restarts, the guest waits for it and sees no error.
+    host.setAttribute("socket", newDisk.socket().get().toString());
     child(source, "reconnect").setAttribute("delay", RECONNECT_SECONDS);
     child(below, "backingStore");
   }
@@ -247,65 +310,16 @@ record Definition(String xml) {
     VirtualMachine.first(parent, name).ifPresent(parent::removeChild);
   }
 
-  private static String text(Document document) throws IOException {
+  static String text(Node node) throws IOException {
     try {
       Transformer writer = TransformerFactory.newInstance().newTransformer();
       writer.setOutputProperty(OutputKeys.OMIT_XML_DECLARATION, "yes");
       StringWriter text = new StringWriter();
-      writer.transform(new DOMSource(document), new StreamResult(text));
+      writer.transform(new DOMSource(node), new StreamResult(text));
       return text.toString();
     } catch (TransformerException e) {
       throw new IOException("could not write the VM definition", e);
     }
   }
 
-  /**
-   * @throws IOException if the definition is too long
-   */
-  BlockDevice disk() throws IOException {
-    byte[] text = xml.getBytes(StandardCharsets.UTF_8);
-    if (text.length > SIZE_BYTES)
-      throw new IOException(
-          "the VM definition is %d bytes long; the limit is %d".formatted(text.length, SIZE_BYTES));
-    return new Disk(ByteBuffer.wrap(Arrays.copyOf(text, SIZE_BYTES)));
-  }
-
-  private record Disk(ByteBuffer bytes) implements BlockDevice {
-    @Override
-    public long sizeBytes() {
-      return bytes.capacity();
-    }
-
-    @Override
-    public int alignmentBytes() {
-      return 1;
-    }
-
-    @Override
-    public void read(long offset, ByteBuffer into) {
-      requireRange(offset, into);
-      into.put(bytes.slice((int) offset, into.remaining()));
-    }
-
-    @Override
-    public long nextData(long offset) {
-      return offset;
-    }
-
-    @Override
-    public void write(long offset, ByteBuffer from) {
-      throw new IllegalStateException("a definition is read-only");
-    }
-
-    @Override
-    public void zero(long offset, long lengthBytes) {
-      throw new IllegalStateException("a definition is read-only");
-    }
-
-    @Override
-    public void flush() {}
-
-    @Override
-    public void close() {}
-  }
 }

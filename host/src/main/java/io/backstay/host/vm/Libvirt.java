@@ -1,5 +1,9 @@
 package io.backstay.host.vm;
 
+import java.util.stream.Stream;
+import java.time.Duration;
+import java.util.HashMap;
+import io.backstay.model.VmDisk;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import io.backstay.device.Tools;
@@ -30,16 +34,26 @@ public final class Libvirt {
 
   private static final String NEXT = "=====";
 
+  /** A call to a VM whose QEMU hangs would otherwise never return. */
+  static final Duration PATIENCE = Duration.ofMinutes(2);
+
+  private static final Pattern QEMU_USER = Pattern.compile("<model>dac</model>[^+]*\\+(\\d+):\\+(\\d+)");
+  private static final Pattern POSITION = Pattern.compile("\\bcur=(\\d+)");
+  private static final Pattern HAS_READ = Pattern.compile("\\.rd\\.reqs=[1-9]");
   private static final Pattern NUMBER = Pattern.compile("\\d+");
   private static final Pattern VERSION = Pattern.compile("QEMU (\\d+)\\.");
 
   /** VIR_DOMAIN_SHUTOFF_SHUTDOWN, with its leading spaces. */
   private static final String SHUT_DOWN = "  state.reason=1";
 
+  /** VIR_DOMAIN_PAUSED. */
+  private static final String PAUSED = "  state.state=3";
+
   private static final QemuCommand KEY_FILE =
       new QemuCommand("qom-get", Map.of("path", "/objects/masterKey0", "property", "file"));
 
   private final Tools tools;
+  private volatile Optional<Home> home = Optional.empty();
 
   public Libvirt(Tools tools) {
     this.tools = tools;
@@ -49,10 +63,35 @@ public final class Libvirt {
     return tools;
   }
 
-  List<VirtualMachine> machines() throws IOException {
-    List<VirtualMachine> machines = new ArrayList<>();
-    for (String uuid : uuids()) machine(uuid).ifPresent(machines::add);
-    return machines;
+  /** The current definitions of all VMs. Needs two calls, however many VMs there are. */
+  List<Definition> all() throws IOException {
+    return each(uuids().stream().map("dumpxml %s"::formatted).toList(), PATIENCE).stream()
+        .filter(xml -> !xml.isEmpty()) // undefined in the meantime
+        .map(Definition::new)
+        .toList();
+  }
+
+  /** Runs the commands in one call. The output of a command that fails is empty. */
+  private List<String> each(List<String> commands, Duration patience) throws IOException {
+    if (commands.isEmpty()) return List.of();
+    // The last command fails if libvirt has gone away, so that this is not taken for a missing VM.
+    String line = String.join(";echo %s;".formatted(NEXT), commands) + ";echo %s;hostname".formatted(NEXT);
+    List<String> said =
+        Stream.of(virsh(patience, line).split("(?m)^" + NEXT + "$", -1)).map(String::strip).toList();
+    if (said.size() != commands.size() + 1) throw new IOException("virsh omitted some answers");
+    return said.subList(0, commands.size());
+  }
+
+  /** The sizes in bytes of those disks that libvirt can open. */
+  Map<VmDisk, Long> sizes(List<VmDisk> disks, Duration patience) throws IOException {
+    List<String> said =
+        each(disks.stream().map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target())).toList(), patience);
+    Map<VmDisk, Long> sizes = new HashMap<>();
+    for (int i = 0; i < disks.size(); i++) {
+      Matcher capacity = NUMBER.matcher(said.get(i));
+      if (capacity.find()) sizes.put(disks.get(i), Long.parseLong(capacity.group()));
+    }
+    return sizes;
   }
 
   /** The names of all VMs by UUID. Needs only one call, however many VMs there are. */
@@ -60,9 +99,19 @@ public final class Libvirt {
     Map<String, String> names = new TreeMap<>();
     for (String line : virsh("list", "--all", "--uuid", "--name").lines().toList()) {
       String[] words = line.strip().split("\\s+", 2);
-      if (words.length == 2) names.put(words[0], words[1]);
+      if (words.length == 2 && !words[1].startsWith(Rehearsing.NAME)) names.put(words[0], words[1]);
     }
     return names;
+  }
+
+  /** The definition of the VM as it runs now; empty if the host has no such VM. */
+  Optional<Definition> current(String uuid) throws IOException {
+    return ifThere(uuid, () -> new Definition(virsh("dumpxml", uuid)));
+  }
+
+  /** Like {@link #definition}, but empty if the host has no such VM. */
+  Optional<Definition> stored(String uuid) throws IOException {
+    return ifThere(uuid, () -> definition(uuid));
   }
 
   /** Empty if the host has no such VM. */
@@ -75,7 +124,7 @@ public final class Libvirt {
    *
    * @param definition the definition for the VM's next start, but with its current disks
    */
-  record Described(VirtualMachine machine, Definition definition) {}
+  record Described(VirtualMachine machine, Definition current, Definition definition) {}
 
   /** Empty if the host has no such VM. */
   Optional<Described> describe(String uuid) throws IOException {
@@ -87,8 +136,8 @@ public final class Libvirt {
           String[] said = virsh(line).split("\\R" + NEXT + "\\R");
           if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
           Definition next = new Definition(said[1].strip());
-          return new Described(
-              VirtualMachine.parse(said[0]), next.withTargetsOf(new Definition(said[0])));
+          Definition current = new Definition(said[0]);
+          return new Described(VirtualMachine.parse(said[0]), current, next.withTargetsOf(current));
         });
   }
 
@@ -246,31 +295,135 @@ public final class Libvirt {
 
   /** Creates a stopped virtual machine, or updates the one with the same UUID. */
   void define(Definition definition) throws IOException {
+    withFile("define", definition);
+  }
+
+  /** Starts a VM that libvirt forgets when it stops. */
+  void create(Definition definition) throws IOException {
+    withFile("create", definition);
+  }
+
+  private void withFile(String command, Definition definition) throws IOException {
     Path file = Files.createTempFile("backstay-", ".xml");
     try {
       Files.writeString(file, definition.xml());
-      virsh("define", file.toString());
+      virsh(command, file.toString());
     } finally {
       Files.delete(file);
     }
   }
 
-  void start(String name) throws IOException {
-    virsh("start", name);
+  void start(String uuid) throws IOException {
+    virsh("start", uuid);
+  }
+
+  /** Starts the VM's QEMU, but not its guest. */
+  void startPaused(String uuid) throws IOException {
+    virsh("start", uuid, "--paused");
+  }
+
+  /** Whether the VM is paused, and its guest has not read anything since QEMU started. */
+  boolean isPausedSinceStart(String uuid) throws IOException {
+    String said = virsh("domstats", "--state", "--block", uuid);
+    return said.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(said).find();
+  }
+
+  /** Switches the VM off, like a power failure. */
+  void destroy(String uuid) throws IOException {
+    virsh("destroy", uuid);
   }
 
   /** Undefines a VM that was never used. Its disks are kept. */
-  void undefine(String name) throws IOException {
-    virsh("undefine", name, "--nvram");
+  void undefine(String uuid) throws IOException {
+    virsh("undefine", uuid, "--nvram");
   }
 
-  /** Copies a disk's data from its backing file into its own file while the VM is running. */
-  void pull(String name, String target) throws IOException {
-    virsh("blockpull", name, target, "--wait");
+  /** Begins to copy a disk's data from its backing file into its own file while the VM runs. */
+  void pull(VmDisk disk) throws IOException {
+    virsh("blockpull", disk.uuid(), disk.target());
+  }
+
+  /** The position of the disk's block job in bytes; empty if there is no job. */
+  Optional<Long> pulled(VmDisk disk) throws IOException {
+    Matcher position = POSITION.matcher(virsh("blockjob", disk.uuid(), disk.target(), "--raw"));
+    return position.find() ? Optional.of(Long.parseLong(position.group(1))) : Optional.empty();
+  }
+
+  boolean agentAnswers(String uuid) throws InterruptedIOException {
+    return succeeds("qemu-agent-command", uuid, "--timeout", "2", "{\"execute\":\"guest-ping\"}");
+  }
+
+  void screenshot(String uuid, Path file) throws IOException {
+    virsh("screenshot", uuid, file.toString());
+  }
+
+  boolean answers() throws InterruptedIOException {
+    return succeeds("hostname");
+  }
+
+  /** The names of the virtual networks that are active. */
+  List<String> networks() throws IOException {
+    return virsh("net-list", "--name").lines().map(String::strip).toList();
+  }
+
+  /** Whether this host's QEMU has the machine type. libvirt runs the emulator to find out. */
+  boolean supports(String type, String emulator, String machine) throws InterruptedIOException {
+    return succeeds(
+        "domcapabilities", "--virttype=" + type, "--emulatorbin=" + emulator, "--machine=" + machine);
+  }
+
+  record User(int uid, int gid) {}
+
+  /** The account of the QEMU processes; empty if they run as the user who owns the VMs. */
+  Optional<User> qemuUser() throws IOException {
+    Matcher user = QEMU_USER.matcher(virsh("capabilities"));
+    return user.find()
+        ? Optional.of(new User(Integer.parseInt(user.group(1)), Integer.parseInt(user.group(2))))
+        : Optional.empty();
+  }
+
+  /**
+   * The directories in which libvirt keeps the state of VMs. It has no command that names them.
+   *
+   * @param nvram holds NAME_VARS.fd, unless a definition names another file
+   * @param tpm holds a directory for each UUID
+   */
+  record Home(Path nvram, Path tpm) {}
+
+  Home home() throws IOException {
+    if (home.isPresent()) return home.get();
+    Path system = Path.of("/var/lib/libvirt");
+    Path session =
+        Optional.ofNullable(System.getenv("XDG_CONFIG_HOME"))
+            .map(Path::of)
+            .orElse(Path.of(System.getProperty("user.home"), ".config"))
+            .resolve("libvirt/qemu");
+    home =
+        Optional.of(
+            virsh("uri").contains("/system")
+                ? new Home(system.resolve("qemu/nvram"), system.resolve("swtpm"))
+                : new Home(session.resolve("nvram"), session.resolve("swtpm")));
+    return home.get();
+  }
+
+  private boolean succeeds(String... arguments) throws InterruptedIOException {
+    try {
+      virsh(arguments);
+      return true;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   private String virsh(String... arguments) throws IOException {
-    return run(PROGRAM, arguments);
+    return virsh(PATIENCE, arguments);
+  }
+
+  private String virsh(Duration patience, String... arguments) throws IOException {
+    Stream<String> limit = Stream.of("--verbose", patience.toSeconds() + "s", tools.path(PROGRAM));
+    return run("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
   }
 
   String run(String program, String... arguments) throws IOException {

@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import io.backstay.wire.MachineFacts;
 import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
@@ -26,9 +27,7 @@ import org.slf4j.LoggerFactory;
  * moment: before the guest first overwrites a block, the old data is copied to a scratch file. The
  * disks are read over NBD.
  *
- * <p><b>The guest comes first (rule V5).</b> If a scratch file could not grow, the guest would
- * stall at its next write, so all the space it may need is allocated in advance. A guard process
- * cleans everything up as soon as this process dies.
+ * <p><b>The guest comes first (rule V5).</b> A guard process keeps the {@link Scratch} space ahead of the guest, and cleans everything up as soon as this process dies.
  */
 final class RunningDisks implements FrozenDisks {
   private static final Logger LOG = LoggerFactory.getLogger(RunningDisks.class);
@@ -36,61 +35,73 @@ final class RunningDisks implements FrozenDisks {
   /** Before this version, QEMU with iothreads crashes when an NBD client disconnects. */
   private static final int IO_THREADS_SINCE = 10;
 
-  /** Space for the qcow2 tables of a scratch file, in addition to its data. */
-  private static final long TABLES_BYTES = 4 << 20;
-
-  private static final int TABLES_PART = 1000;
+  
 
   /** Kept short, because a socket path is limited to 107 characters. */
   private static final int SOCKET_ID_CHARACTERS = 4;
 
-  /** libvirt's default directory for disk images. */
-  private static final Path IMAGES = Path.of("/var/lib/libvirt/images");
-
   /**
-   * Guard script. When its input is closed, or after two days, it aborts the backup job, waits for
-   * the job to stop and removes the files, even if its parent has died. It aborts only jobs marked
-   * as ours: at startup, any job left by a dead process; later, its own job.
+   * Guard script. After a first line of input, it watches the scratch space. When its input is
+   * closed, or after two days, or when that space runs out, it aborts the backup job, waits for the
+   * job to stop and removes the files, even if its parent has died. It aborts only jobs marked as
+   * ours: at startup, any job left by a dead process; later, its own job.
    */
   private static final String GUARD =
-      """
-      trap '' HUP INT TERM
-      virsh=$1 vm=$2 owner=$3 own=$4
-      shift 4
-      if "$virsh" backup-dumpxml "$vm" | grep -qF "$owner"; then
-        "$virsh" domjobabort "$vm" >/dev/null
+      Scratch.KEEP_AHEAD
+          + """
+      trap '' HUP INT TERM PIPE
+      virsh=$1 vm=$2 owner=$3 own=$4 socket=$5
+      shift 5
+      end() {
+        for _ in $(seq 300); do
+          # Without the host name, libvirt did not answer: it may be starting again.
+          case $(timeout -s KILL 20 "$virsh" "hostname; backup-dumpxml $vm") in
+            *"$own"*) timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null ;; # it ends a little later
+            ?*) break ;;
+          esac
+          sleep 0.2
+        done
+        shift 2
+        while [ $# -gt 0 ]; do rm -f -- "$1"; shift 3; done
+        rm -f -- "$socket"
+      }
+      if timeout -s KILL 20 "$virsh" backup-dumpxml "$vm" | grep -qF "$owner"; then
+        timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null
       fi
       echo ready
-      timeout -s KILL 2d cat >/dev/null
-      for _ in $(seq 300); do
-        # Without the host name, libvirt did not answer: it may be starting again.
-        case $("$virsh" "hostname; backup-dumpxml $vm") in
-          *"$own"*) "$virsh" domjobabort "$vm" >/dev/null ;; # it ends a little later
-          ?*) break ;;
-        esac
-        sleep 0.2
-      done
-      rm -f -- "$@"
+      if read -r _; then
+        exec 3<&0
+        timeout -s KILL 2d cat <&3 >/dev/null &
+        input=$!
+        while kill -0 $input; do
+          keep_ahead "$@" || { end "$@"; break; }
+          sleep 0.1
+        done
+        wait $input
+      fi
+      end "$@"
       """;
 
   private final VirtualMachine machine;
   private final Path socket;
-  private final Map<String, Path> scratch;
+  private final Scratch scratch;
+  private final MachineSettings settings;
   private final GuardProcess guard;
   private final Bitmaps bitmaps;
   private final String id;
   private Consistency consistency = Consistency.AS_AFTER_A_CRASH;
+  private Optional<String> shortage = Optional.empty();
+  private int committed;
 
   private RunningDisks(
       VirtualMachine machine,
-      Path socket,
-      Map<String, Path> scratch,
+      Path socket, Scratch scratch, MachineSettings settings,
       GuardProcess guard,
       Bitmaps bitmaps,
       String id) {
     this.machine = machine;
     this.socket = socket;
-    this.scratch = scratch;
+    this.scratch = scratch; this.settings = settings;
     this.guard = guard;
     this.bitmaps = bitmaps;
     this.id = id;
@@ -104,15 +115,10 @@ final class RunningDisks implements FrozenDisks {
    * @throws CannotFreezeException if this would put the guest at risk
    */
   static RunningDisks freeze(
-      Libvirt libvirt, String owner, VirtualMachine machine, List<String> targets, String id)
+      Libvirt libvirt, MachineSettings settings, String owner, VirtualMachine machine, List<String> targets, String id)
       throws IOException {
     requireSafe(libvirt, machine, targets);
-    Map<String, Path> scratch = new TreeMap<>();
-    for (String target : targets)
-      scratch.put(
-          target,
-          directory(machine.disk(target).flatMap(Disk::source), IMAGES)
-              .resolve(".backstay-%s-%s-%s.scratch".formatted(owner, id, target)));
+    Scratch scratch = new Scratch(libvirt, settings.get(), machine, targets, owner, id);
     // Use a new name for each cut: the guard of a killed process may still delete its old socket.
     Path socket =
         libvirt
@@ -126,15 +132,21 @@ final class RunningDisks implements FrozenDisks {
                 "backstay-" + owner,
                 id,
                 socket.toString()));
-    scratch.values().forEach(file -> arguments.add(file.toString()));
+    arguments.addAll(scratch.arguments());
     GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
     Bitmaps bitmaps = new Bitmaps(libvirt, machine, owner);
-    RunningDisks disks = new RunningDisks(machine, socket, scratch, guard, bitmaps, id);
+    RunningDisks disks = new RunningDisks(machine, socket, scratch, settings, guard, bitmaps, id);
     try {
-      disks.reserve(libvirt, owner);
+      Optional<String> noRoom = scratch.create();
+      if (noRoom.isPresent()) throw disks.ranOut(noRoom.get());
+      guard.tell("watch");
       bitmaps.begin(id, targets);
-      if (QuietMoment.take(libvirt, machine, disks.description()))
-        disks.consistency = Consistency.COMPLETE;
+      try {
+        if (QuietMoment.take(libvirt, machine, disks.description()))
+          disks.consistency = Consistency.COMPLETE;
+      } finally {
+        disks.check(); // A shortage is the better explanation of any failure.
+      }
     } catch (IOException | RuntimeException e) {
       targets.forEach(disks::abandoned);
       disks.end();
@@ -158,88 +170,39 @@ final class RunningDisks implements FrozenDisks {
               .formatted(IO_THREADS_SINCE, machine.name()));
   }
 
-  /**
-   * The disk's directory, provided that no other user can write to it. Otherwise that user could
-   * replace our new file with a link, and we would overwrite the link's target (rule U5).
-   *
-   * @param source file or device of the disk
-   * @param images the fallback directory, which QEMU can also write to
-   */
-  static Path directory(Optional<String> source, Path images) throws IOException {
-    Optional<Path> beside =
-        source.map(Path::of).filter(path -> !path.startsWith("/dev")).map(Path::getParent);
-    if (beside.isPresent() && foreign(beside.get()).isEmpty()) return beside.get();
-    Optional<String> found =
-        Files.isDirectory(images) ? foreign(images) : Optional.of(images + " does not exist");
-    if (found.isEmpty()) return images;
-    throw new CannotFreezeException(
-        "no safe place to keep the data that the guest overwrites during the backup: "
-            + found.get(),
-        "make "
-            + images
-            + ", or the directory that contains the disk,"
-            + " writable only by the storage server's account");
-  }
-
-  /** Explains how another user could replace files in the directory; empty if nobody can. */
-  private static Optional<String> foreign(Path directory) throws IOException {
-    try {
-      OwnDirectory.require(directory);
-      return Optional.empty();
-    } catch (RefusedException e) {
-      return Optional.of(e.refusal().found());
+  /** Records the first shortage of this cut, so that {@code doctor} can report repeated ones. */
+  private CannotFreezeException ranOut(String reason) throws IOException {
+    if (shortage.isEmpty()) {
+      shortage = Optional.of(reason);
+      var found = new MachineFacts.ScratchShortage(1, scratch.place(), scratch.neededBytes());
+      settings.update(all ->
+          all.shortages()
+              .merge(
+                  machine.uuid(),
+                  found,
+                  (before, _) ->
+                      new MachineFacts.ScratchShortage(before.failures() + 1, found.directory(), found.neededBytes())));
     }
-  }
-
-  private void reserve(Libvirt libvirt, String owner) throws IOException {
-    for (Map.Entry<String, Path> one : scratch.entrySet()) {
-      Path file = one.getValue();
-      deleteLeft(file, owner);
-      long bytes = libvirt.size(new VmDisk(machine.uuid(), one.getKey())).orElse(0L);
-      long reserved = bytes + bytes / TABLES_PART + TABLES_BYTES;
-      if (Files.getFileStore(file.getParent()).getUsableSpace() < reserved)
-        throw noRoom(file, reserved);
-      Files.createFile(
-          file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-      libvirt.run("qemu-img", "create", "-q", "-f", "qcow2", file.toString(), Long.toString(bytes));
-      try {
-        libvirt.run(
-            "fallocate", "--keep-size", "--length", Long.toString(reserved), file.toString());
-      } catch (IOException e) {
-        throw noRoom(file, reserved);
-      }
-    }
-  }
-
-  private static CannotFreezeException noRoom(Path file, long reserved) {
     return new CannotFreezeException(
-        "%s does not have enough space for the %d bytes that the guest may overwrite during the backup"
-            .formatted(file.getParent(), reserved),
-        "free some space in that directory; the backup uses only part of the space and"
-            + " releases it afterwards");
-  }
-
-  /** Deletes files left by a cut whose process and guard were both killed. */
-  private static void deleteLeft(Path file, String owner) throws IOException {
-    String target = file.toString().replaceAll(".*-", "");
-    try (var left =
-        Files.newDirectoryStream(file.getParent(), ".backstay-%s-*-%s".formatted(owner, target))) {
-      for (Path one : left) Files.delete(one);
-    }
+        "the backup of %s was stopped to protect the guest: it needs scratch space in %s for the blocks that the guest overwrites, and %s"
+            .formatted(machine.name(), scratch.place(), shortage.get()),
+        "back up at a quieter time, or provide more space: backstay vm add %s --scratch DIR --scratch-limit SIZE"
+            .formatted(machine.name()));
   }
 
   private String description() {
     StringBuilder disks = new StringBuilder();
+    Map<String, Path> files = scratch.files();
     for (Disk disk : machine.disks()) {
       String target = disk.target();
       disks.append(
-          scratch.containsKey(target)
+          files.containsKey(target)
               ? """
               <disk name='%s' backup='yes' type='file' exportname='%s'>
                 <driver type='qcow2'/><scratch file='%s'/>
               </disk>
               """
-                  .formatted(target, target, escaped(scratch.get(target)))
+                  .formatted(target, target, escaped(files.get(target)))
               : "<disk name='%s' backup='no'/>%n".formatted(target));
     }
     return """
@@ -261,9 +224,12 @@ final class RunningDisks implements FrozenDisks {
     return UnixDomainSocketAddress.of(socket);
   }
 
-  /** Nothing to check: QEMU stops serving the disks if it cannot preserve their state. */
+  /** QEMU stops serving the disks if it cannot preserve their state, so this only finds the cause. */
   @Override
-  public void check() {}
+  public void check() throws IOException {
+    Optional<String> reason = shortage.isPresent() ? shortage : guard.said();
+    if (reason.isPresent()) throw ranOut(reason.get());
+  }
 
   @Override
   public Consistency consistency() {
@@ -278,6 +244,12 @@ final class RunningDisks implements FrozenDisks {
   @Override
   public void committed(String target) {
     bitmaps.committed(target);
+    if (++committed < scratch.files().size()) return;
+    try {
+      settings.update(all -> all.shortages().remove(machine.uuid()));
+    } catch (IOException e) {
+      LOG.warn("an earlier shortage of scratch space is still reported for {}", machine.name(), e);
+    }
   }
 
   @Override
@@ -289,6 +261,6 @@ final class RunningDisks implements FrozenDisks {
   public void end() {
     bitmaps.end();
     guard.end();
-    LOG.info("{} of VM {} released", scratch.keySet(), machine.name());
+    LOG.info("{} of VM {} released", scratch.files().keySet(), machine.name());
   }
 }

@@ -104,7 +104,7 @@ record VirtualMachine(
         obstacle);
   }
 
-  private static Optional<String> attribute(Optional<Element> element, String name) {
+  static Optional<String> attribute(Optional<Element> element, String name) {
     return element.map(node -> node.getAttribute(name)).filter(value -> !value.isEmpty());
   }
 
@@ -136,7 +136,7 @@ record VirtualMachine(
         .findFirst();
   }
 
-  private static String text(Element parent, String name) {
+  static String text(Element parent, String name) {
     return first(parent, name).map(Element::getTextContent).orElse("");
   }
 }

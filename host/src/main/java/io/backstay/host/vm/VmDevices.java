@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.VmDisk;
 import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
 import io.backstay.seam.BlockDevice;
@@ -21,24 +22,35 @@ import java.util.Set;
  * {@code /vm:UUID/vda}. A disk of a VM is read-only, and can be read only through a point-in-time
  * view.
  */
-public final class VmDevices implements Devices {
+final class VmDevices implements Devices {
   private final Devices files;
   private final Hooks hooks;
   private final Libvirt libvirt;
   private final Cuts cuts;
+  private final Inventory inventory;
+  private final Approvals approvals;
+
+  /** See {@link Devices#isApproved}. */
+  interface Approvals {
+    boolean cover(String volume, String path) throws IOException, InterruptedException;
+  }
 
   /**
    * @param files handles all other paths
-   * @param tools programs on this host
    * @param hooks commands to run before and after the backup moment
-   * @param owner identifies the server, and is the same for all of its processes; used in file
-   *     names
    */
-  public VmDevices(Devices files, Tools tools, Hooks hooks, Time time, String owner) {
+  VmDevices(Devices files, Libvirt libvirt, Hooks hooks, Cuts cuts, Inventory inventory, Approvals approvals) {
     this.files = files;
     this.hooks = hooks;
-    this.libvirt = new Libvirt(tools);
-    this.cuts = new Cuts(libvirt, files, hooks, time, owner);
+    this.libvirt = libvirt;
+    this.cuts = cuts;
+    this.inventory = inventory;
+    this.approvals = approvals;
+  }
+
+  @Override
+  public boolean isApproved(String volume, String path) throws IOException, InterruptedException {
+    return approvals.cover(volume, path);
   }
 
   private static void requireFile(String path) throws UnusablePathException {
@@ -53,7 +65,7 @@ public final class VmDevices implements Devices {
     if (disk.isEmpty()) return files.examine(path);
     Optional<Long> bytes =
         disk.get().isDefinition()
-            ? libvirt.machine(disk.get().uuid()).map(_ -> (long) Definition.SIZE_BYTES)
+            ? libvirt.machine(disk.get().uuid()).map(_ -> (long) Bundle.SIZE_BYTES)
             : libvirt.size(disk.get());
     // Like a file, a VM disk can grow, and its volume grows with it.
     return bytes.isEmpty()
@@ -101,13 +113,24 @@ public final class VmDevices implements Devices {
     Optional<VmDisk> disk = VmDisk.at(path);
     if (disk.isEmpty()) return files.stack(path);
     Optional<String> source =
-        libvirt
-            .machine(disk.get().uuid())
-            .flatMap(machine -> machine.disk(disk.get().target()))
+        recently(disk.get().uuid()).flatMap(machine -> machine.disk(disk.get().target()))
             .flatMap(VirtualMachine.Disk::source);
     return source.isPresent()
         ? files.stack(source.get())
         : new DeviceStack(path, Set.of(path), Set.of());
+  }
+
+  /** Each new use of a path is compared with all VM disks, so one call for each would be too slow. */
+  private Optional<VirtualMachine> recently(String uuid) throws IOException {
+    try {
+      for (Inventory.Seen seen : inventory.recent())
+        if (seen.machine().uuid().equals(uuid)) return Optional.of(seen.machine());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (IOException e) {
+      // The call below reports the reason.
+    }
+    return libvirt.machine(uuid);
   }
 
   @Override

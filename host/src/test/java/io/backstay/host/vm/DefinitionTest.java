@@ -151,18 +151,18 @@ class DefinitionTest {
   /** Rule V9. */
   @Test
   void aCopyCanStartOnTopOfAnExport() throws Exception {
-    URI export = URI.create("nbd+unix:///test-vda?socket=/run/a0.nbd");
-    NewDisk disk = new NewDisk(Path.of("/srv/new/test-vda.qcow2"), Optional.of(export));
+    NewDisk disk = new NewDisk(Path.of("/srv/new/test-vda.qcow2"), Optional.of(Path.of("/srv/test-vda")));
     assertThat(new Definition(XML).copy("test", Map.of("vda", disk)).xml())
         .contains(
-            "<source name=\"test-vda\" protocol=\"nbd\"><host socket=\"/run/a0.nbd\""
+            "<source name=\"test-vda\" protocol=\"nbd\"><host socket=\"/srv/test-vda\""
                 + " transport=\"unix\"/>");
   }
 
+  /** Rule V17. */
   @Test
-  void theDefinitionIsReadBackFromItsDisk() throws Exception {
-    byte[] disk = new byte[Definition.SIZE_BYTES];
-    new Definition(XML).disk().read(0, ByteBuffer.wrap(disk));
-    assertThat(Definition.read(disk).xml()).isEqualTo(XML);
+  void aRehearsalHasNoNetworkButAScreen() throws Exception {
+    assertThat(new Definition(XML).copy("test", RESTORED).isolated().xml())
+        .contains("<video>")
+        .doesNotContain("<interface");
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.device.Tools;
-import io.backstay.host.vm.Definition.NewDisk;
+
 import io.backstay.model.RefusedException;
 import io.backstay.seam.CannotFreezeException;
 import java.io.IOException;
@@ -31,7 +31,7 @@ class NewFilesTest {
   }
 
   private static Path directory(Path disk, Path images) throws IOException {
-    return RunningDisks.directory(Optional.of(disk.toString()), images);
+    return Scratch.directory(Optional.of(disk.toString()), images);
   }
 
   @Test
@@ -49,11 +49,16 @@ class NewFilesTest {
   }
 
   @Test
-  void aMachineThatStartsImmediatelyGetsNoDiskWhereOthersCanWrite() {
-    URI export = URI.create("nbd+unix:///vol0?socket=/run/a0.nbd");
-    Libvirt libvirt = new Libvirt(new Tools(System.getenv("PATH")));
-    assertThatThrownBy(() -> NewDisk.onTop(libvirt, export, open.resolve("new.qcow2")))
-        .isInstanceOf(RefusedException.class);
-    assertThat(open).isEmptyDirectory();
+  void aRestoreIsRefusedWhereOthersCanWriteOrQemuCannotEnter() throws Exception {
+    Path virsh = parent.resolve("virsh");
+    Files.writeString(virsh, "#!/bin/sh\necho '<model>dac</model> <baselabel>+64055:+64055</baselabel>'\n");
+    Files.setPosixFilePermissions(virsh, PosixFilePermissions.fromString("rwx------"));
+    Libvirt libvirt = new Libvirt(new Tools(parent + ":" + System.getenv("PATH")));
+    Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwx------"));
+
+    assertThatThrownBy(() -> NewFiles.requireUsable(libvirt, open, "--to"))
+        .isInstanceOfSatisfying(RefusedException.class, e -> assertThat(e.refusal().found()).contains("every user can write"));
+    assertThatThrownBy(() -> NewFiles.requireUsable(libvirt, ours, "--to"))
+        .isInstanceOfSatisfying(RefusedException.class, e -> assertThat(e.refusal().found()).contains("64055, who cannot enter"));
   }
 }

@@ -1,4 +1,4 @@
-package io.backstay.host.vm;
+package io.backstay.model;
 
 import io.backstay.seam.Devices;
 import java.util.Collection;
@@ -14,21 +14,24 @@ import java.util.regex.Pattern;
  *
  * @param target libvirt's name for the disk, such as "vda"
  */
-record VmDisk(String uuid, String target) {
+public record VmDisk(String uuid, String target) {
+  /** Takes the place of a target in the volume that holds the VM's definition (rule V8). */
+  public static final String DEFINITION = "definition";
+
   private static final Pattern PATH = Pattern.compile("/vm:([0-9a-f-]{36})/([\\w-]{1,32})");
 
-  VmDisk {
+  public VmDisk {
     Objects.requireNonNull(uuid, "uuid");
     Objects.requireNonNull(target, "target");
   }
 
   /** A pseudo path that stands in for a file path; no such file exists. */
-  String path() {
+  public String path() {
     return "/vm:%s/%s".formatted(uuid, target);
   }
 
   /** Parses a pseudo path. Empty if it is the path of an ordinary file or device. */
-  static Optional<VmDisk> at(String path) {
+  public static Optional<VmDisk> at(String path) {
     Matcher disk = PATH.matcher(path);
     return disk.matches()
         ? Optional.of(new VmDisk(disk.group(1), disk.group(2)))
@@ -36,7 +39,7 @@ record VmDisk(String uuid, String target) {
   }
 
   /** The targets of this VM's disks among the given paths, in the same order. */
-  List<String> targetsIn(Collection<String> paths) {
+  public List<String> targetsIn(Collection<String> paths) {
     return paths.stream()
         .flatMap(path -> at(path).stream())
         .filter(disk -> disk.uuid.equals(uuid))
@@ -46,11 +49,11 @@ record VmDisk(String uuid, String target) {
   }
 
   /** Whether this is the VM's definition, which is backed up like a disk (rule V8). */
-  boolean isDefinition() {
-    return target.equals(Definition.TARGET);
+  public boolean isDefinition() {
+    return target.equals(DEFINITION);
   }
 
-  String identity() {
+  public String identity() {
     return "%s%s: %s".formatted(Devices.DISK_OF_VM, uuid, target);
   }
 }

@@ -1,0 +1,174 @@
+package io.backstay.host.vm;
+
+import java.nio.file.Files;
+import java.util.LinkedHashSet;
+import org.w3c.dom.NamedNodeMap;
+import org.w3c.dom.Node;
+import org.w3c.dom.Text;
+import java.util.TreeSet;
+import java.util.ArrayList;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.stream.Stream;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.io.IOException;
+import java.util.regex.Pattern;
+import org.w3c.dom.Element;
+import java.util.List;
+/**
+ * What a definition needs from the host on which it is restored (rules V12 and V13). libvirt runs as
+ * root and does what a definition says, so a definition from a compromised host could take over
+ * this one.
+ */
+final class HostNeeds {
+  private static final Set<String> COMMENTS = Set.of("title", "description", "metadata");
+  private static final Set<String> HOST_DEVICES =
+      Set.of("hostdev", "filesystem", "redirdev", "smartcard", "shmem", "lease", "script", "downscript");
+  private static final Set<String> PATH_ATTRIBUTES = Set.of("path", "file", "dev", "dir", "socket");
+
+  /** Elements whose attribute {@code dev} names a device of the guest. */
+  private static final Set<String> GUEST_DEVICES = Set.of("target", "boot", "guest");
+
+  /** Elements whose text is for the guest, and may contain slashes. */
+  private static final Set<String> PLAIN_TEXTS = Set.of("entry", "cmdline", "partition", "product", "vendor");
+
+  private static final Pattern EMULATOR =
+      Pattern.compile("/usr/(s?bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)");
+  private static final Pattern FIRMWARE = Pattern.compile("/usr/share(/\\w[\\w.+-]*)+");
+
+  private final Element domain;
+
+  HostNeeds(Definition definition) throws IOException {
+    this.domain = VirtualMachine.root(definition.xml());
+  }
+
+  /**
+   * The host devices, paths and QEMU arguments, each as a piece of the definition. Any value that
+   * looks like a path is listed unless it is known to be harmless.
+   *
+   * @param ours whether a path is one of the restore's new files
+   */
+  SortedSet<String> resources(Predicate<String> ours) throws IOException {
+    SortedSet<String> found = new TreeSet<>();
+    for (Element child : children(domain))
+      if (!COMMENTS.contains(child.getTagName())) collect(child, ours, found);
+    return found;
+  }
+
+  private static void collect(Element element, Predicate<String> ours, Set<String> found)
+      throws IOException {
+    if (isHostDevice(element, ours) || paths(element).anyMatch(ours.negate().and(path -> !isHarmless(element, path)))) {
+      String piece = Definition.text(element).replaceAll(">\\s+<", "><").replace('"', '\'');
+      found.add(element.getParentNode().getNodeName() + ": " + piece);
+    } else for (Element child : children(element)) collect(child, ours, found);
+  }
+
+  private static boolean isHostDevice(Element element, Predicate<String> ours) {
+    String name = element.getTagName();
+    String type = element.getAttribute("type");
+    return switch (name) {
+      case "interface" -> !Set.of("network", "bridge", "user").contains(type);
+      case "serial", "console", "parallel", "channel" -> Set.of("tcp", "udp").contains(type);
+      case "seclabel" -> !type.equals("dynamic") || !children(element).isEmpty();
+      // A disk on the network or in a pool has no path.
+      case "source" ->
+          Set.of("disk", "backingStore", "nvram").contains(element.getParentNode().getNodeName())
+              && !element.hasAttribute("file")
+              && (element.hasAttribute("protocol") || element.hasAttribute("pool") || element.hasAttribute("type"))
+              && !isOurSocket(element, ours);
+      default -> HOST_DEVICES.contains(name) || name.contains(":") || element.hasAttribute("xmlns");
+    };
+  }
+
+  private static boolean isOurSocket(Element source, Predicate<String> ours) {
+    List<Element> hosts = VirtualMachine.elements(source, "host");
+    return hosts.size() == 1 && ours.test(hosts.getFirst().getAttribute("socket"));
+  }
+
+  private static Stream<String> paths(Element element) {
+    List<String> paths = new ArrayList<>();
+    NamedNodeMap attributes = element.getAttributes();
+    for (int i = 0; i < attributes.getLength(); i++) {
+      Node attribute = attributes.item(i);
+      String name = attribute.getNodeName();
+      boolean isPath = PATH_ATTRIBUTES.contains(name) && !GUEST_DEVICES.contains(element.getTagName());
+      if (isPath || attribute.getNodeValue().contains("/") && !name.equals("passwd"))
+        paths.add(attribute.getNodeValue());
+    }
+    StringBuilder text = new StringBuilder();
+    for (Node child = element.getFirstChild(); child != null; child = child.getNextSibling())
+      if (child instanceof Text piece) text.append(piece.getData());
+    if (text.indexOf("/") >= 0 && !PLAIN_TEXTS.contains(element.getTagName()))
+      paths.add(children(element).isEmpty() ? text.toString().strip() : element.getTextContent());
+    return paths.stream();
+  }
+
+  private static boolean isHarmless(Element element, String path) {
+    return switch (element.getTagName()) {
+      case "emulator" -> EMULATOR.matcher(path).matches();
+      case "loader" -> FIRMWARE.matcher(path).matches() && !element.getAttribute("readonly").equals("no");
+      case "nvram" -> FIRMWARE.matcher(path).matches() && !element.getTextContent().strip().equals(path);
+      case "backend" -> path.equals("/dev/urandom") || path.equals("/dev/random");
+      default -> false;
+    };
+  }
+
+  private static List<Element> children(Element parent) {
+    List<Element> children = new ArrayList<>();
+    for (Node child = parent.getFirstChild(); child != null; child = child.getNextSibling())
+      if (child instanceof Element element) children.add(element);
+    return children;
+  }
+
+  /** The networks, firmware, machine type and programs that this host lacks, for people. */
+  List<String> missing(Libvirt libvirt) throws IOException {
+    Set<String> missing = new LinkedHashSet<>();
+    for (Element link : VirtualMachine.elements(domain, "interface")) {
+      Optional<Element> source = VirtualMachine.first(link, "source");
+      Optional<String> network = VirtualMachine.attribute(source, "network");
+      if (network.isPresent() && !libvirt.networks().contains(network.get()))
+        missing.add("an active network '%s' (see 'virsh net-list --all')".formatted(network.get()));
+      VirtualMachine.attribute(source, "bridge")
+          .filter(bridge -> network.isEmpty() && !Files.exists(Path.of("/sys/class/net", bridge)))
+          .ifPresent(bridge -> missing.add("the bridge " + bridge));
+    }
+    for (String file : List.of("loader", "kernel", "initrd", "emulator"))
+      for (Element element : VirtualMachine.elements(domain, file)) {
+        String path = element.getTextContent().strip();
+        if (path.startsWith("/") && !Files.exists(Path.of(path)))
+          missing.add((file.equals("loader") ? "the firmware " : "the file ") + path);
+      }
+    boolean hasTpm =
+        VirtualMachine.elements(domain, "backend").stream()
+            .anyMatch(backend -> backend.getAttribute("type").equals("emulator"));
+    if (hasTpm && !libvirt.tools().has("swtpm"))
+      missing.add("a TPM emulator (Debian packages swtpm and swtpm-tools)");
+    missingMachineType(libvirt).ifPresent(missing::add);
+    return List.copyOf(missing);
+  }
+
+  private Optional<String> missingMachineType(Libvirt libvirt) throws IOException {
+    Optional<Element> os = VirtualMachine.first(domain, "os");
+    Optional<String> machine =
+        VirtualMachine.attribute(os.flatMap(one -> VirtualMachine.first(one, "type")), "machine");
+    // libvirt runs the emulator to answer, so an unusual one is not asked before its approval.
+    Optional<String> emulator =
+        VirtualMachine.elements(domain, "emulator").stream()
+            .map(Element::getTextContent)
+            .filter(path -> EMULATOR.matcher(path).matches() && Files.exists(Path.of(path)))
+            .findFirst();
+    String type = domain.getAttribute("type");
+    if (machine.isEmpty() || emulator.isEmpty() || libvirt.supports(type, emulator.get(), machine.get()))
+      return Optional.empty();
+    return Optional.of(
+        "the machine type %s with domain type '%s' (see 'virsh domcapabilities')".formatted(machine.get(), type));
+  }
+
+  /** The guest's memory. libvirt always writes it in KiB. */
+  long memoryBytes() {
+    String kibibytes = VirtualMachine.text(domain, "memory").strip();
+    return kibibytes.matches("\\d{1,12}") ? Long.parseLong(kibibytes) << 10 : 0;
+  }
+}

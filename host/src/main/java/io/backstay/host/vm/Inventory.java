@@ -1,0 +1,170 @@
+package io.backstay.host.vm;
+
+import io.backstay.wire.MachineFacts;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Time;
+import java.util.HashMap;
+import io.backstay.model.VmDisk;
+import io.backstay.model.Names;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.List;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Comparator;
+import io.backstay.seam.CannotFreezeException;
+import java.util.function.Predicate;
+import java.nio.file.Path;
+import java.util.Set;
+/**
+ * The virtual machines of this host. Status requests come often and must not wait for libvirt, so
+ * they share a recent listing. Such a listing never talks to a QEMU process, so a VM that hangs
+ * does not hide the others.
+ */
+final class Inventory {
+  private static final Duration WAIT_MAX = Duration.ofMillis(1500);
+  private static final Duration SILENT_AFTER = Duration.ofSeconds(30);
+  private static final Duration SIZES_MAX = Duration.ofSeconds(2);
+
+  /** A listing is reused for this many times as long as it took, which limits libvirt's load. */
+  private static final int REUSE_FACTOR = 5;
+
+  private static final int SECTOR_BYTES = 512;
+
+  /**
+   * @param sizes in bytes, by target; lacks the disks whose size is unknown
+   * @param problems why a disk cannot be backed up now, by target
+   */
+  record Seen(
+      VirtualMachine machine,
+      Map<String, Long> sizes,
+      Map<String, String> problems,
+      Accessories accessories) {}
+
+  private record Listing(List<Seen> machines, Optional<IOException> failure, long validUntilNanos) {}
+
+  private record Refresh(Gate done, long beganNanos) {}
+
+  private final Libvirt libvirt;
+  private final MachineSettings settings;
+  private final Time time;
+  private final AtomicReference<Refresh> refresh = new AtomicReference<>();
+  private volatile Optional<Listing> last = Optional.empty();
+
+  Inventory(Libvirt libvirt, MachineSettings settings, Time time) {
+    this.libvirt = libvirt;
+    this.settings = settings;
+    this.time = time;
+  }
+
+  /**
+   * A listing that is usually at most a few seconds old.
+   *
+   * @throws IOException if libvirt fails or has not responded for a while
+   */
+  List<Seen> recent() throws IOException, InterruptedException {
+    if (last.filter(listing -> time.nanos() - listing.validUntilNanos() < 0).isEmpty()) {
+      Refresh running = refreshSoon();
+      if (!running.done().await(WAIT_MAX)
+          && (last.isEmpty() || time.nanos() - running.beganNanos() > SILENT_AFTER.toNanos()))
+        throw new IOException("libvirt has not responded yet");
+    }
+    Listing listing = last.orElseThrow();
+    if (listing.failure().isPresent())
+      throw new IOException(listing.failure().get().getMessage(), listing.failure().get());
+    return listing.machines();
+  }
+
+  private Refresh refreshSoon() {
+    Refresh mine = new Refresh(time.gate(), time.nanos());
+    Refresh running = refresh.compareAndExchange(null, mine);
+    if (running != null) return running;
+    time.fork(
+        "list VMs",
+        () -> {
+          try {
+            list(machine -> !machine.isRunning());
+          } catch (IOException | RuntimeException e) {
+            last = Optional.of(new Listing(List.of(), Optional.of(new IOException(e.getMessage(), e)), time.nanos()));
+          } finally {
+            refresh.set(null);
+            mine.done().open();
+          }
+        });
+    return mine;
+  }
+
+  /** A new listing, which also has the sizes of running VMs' disks if their QEMUs respond. */
+  List<Seen> fresh() throws IOException {
+    return list(_ -> true);
+  }
+
+  private List<Seen> list(Predicate<VirtualMachine> isMeasured) throws IOException {
+    long began = time.nanos();
+    Map<VirtualMachine, Definition> all = new LinkedHashMap<>();
+    for (Definition definition : libvirt.all()) all.put(definition.machine(), definition);
+    all.keySet().removeIf(machine -> machine.name().startsWith(Rehearsing.NAME));
+    Map<Boolean, List<VmDisk>> byRunning = new HashMap<>();
+    for (VirtualMachine machine : all.keySet().stream().filter(isMeasured).toList())
+      for (VirtualMachine.Disk disk : machine.disks())
+        byRunning
+            .computeIfAbsent(machine.isRunning(), _ -> new ArrayList<>())
+            .add(new VmDisk(machine.uuid(), disk.target()));
+    Map<VmDisk, Long> sizes = new HashMap<>();
+    for (List<VmDisk> disks : byRunning.values())
+      try {
+        sizes.putAll(libvirt.sizes(disks, SIZES_MAX));
+      } catch (IOException e) {
+        // The sizes stay unknown. A backup asks for its own disk.
+      }
+    List<Seen> machines = new ArrayList<>();
+    for (Map.Entry<VirtualMachine, Definition> one : all.entrySet())
+      machines.add(seen(one.getKey(), one.getValue(), sizes));
+    machines.sort(Comparator.comparing(seen -> seen.machine().name()));
+    long now = time.nanos();
+    last = Optional.of(new Listing(machines, Optional.empty(), now + REUSE_FACTOR * (now - began)));
+    return machines;
+  }
+
+  private Seen seen(VirtualMachine machine, Definition definition, Map<VmDisk, Long> all)
+      throws IOException {
+    Map<String, Long> sizes = new TreeMap<>();
+    Map<String, String> problems = new TreeMap<>();
+    for (VirtualMachine.Disk disk : machine.disks()) {
+      Optional<Long> size = Optional.ofNullable(all.get(new VmDisk(machine.uuid(), disk.target())));
+      size.ifPresent(bytes -> sizes.put(disk.target(), bytes));
+      problem(machine, disk, size).ifPresent(problem -> problems.put(disk.target(), problem));
+    }
+    Set<String> excluded = settings.get().excluded(machine.uuid());
+    return new Seen(
+        machine, sizes, problems, Accessories.of(definition, libvirt.home(), excluded));
+  }
+
+  private Optional<String> problem(VirtualMachine machine, VirtualMachine.Disk disk, Optional<Long> size)
+      throws IOException {
+    String named = "disk %s of VM %s".formatted(disk.target(), machine.name());
+    if (!Names.isTarget(disk.target()))
+      return Optional.of(named + " has a kind of target name that Backstay does not know");
+    if (size.filter(bytes -> bytes == 0 || bytes % SECTOR_BYTES != 0).isPresent())
+      return Optional.of(
+          "the size of %s is %d bytes, which is not a positive multiple of 512; extend its file with 'truncate -s %%512 FILE'"
+              .formatted(named, size.get()));
+    if (!machine.isRunning()) {
+      if (disk.obstacle().isPresent())
+        return Optional.of("%s cannot be read while the VM is off: %s".formatted(named, disk.obstacle().get()));
+      if (size.isEmpty() && !Files.exists(Path.of(disk.source().orElseThrow())))
+        return Optional.of("cannot open %s: %s is missing".formatted(named, disk.source().get()));
+    }
+    try {
+      RunningDisks.requireSafe(libvirt, machine, List.of(disk.target()));
+      return Optional.empty();
+    } catch (CannotFreezeException e) {
+      return Optional.of(e.getMessage() + "; " + e.next());
+    }
+  }
+}

@@ -1,0 +1,394 @@
+package io.backstay.host.vm;
+
+import java.util.Comparator;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.Files;
+import org.slf4j.LoggerFactory;
+import io.backstay.nbd.WriteCache;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.LinkOption;
+import java.nio.channels.FileChannel;
+import java.io.RandomAccessFile;
+import io.backstay.model.RefusalCode;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import io.backstay.model.MachineOrder;
+import java.net.URLEncoder;
+import io.backstay.model.VmDisk;
+import io.backstay.wire.Cbor;
+import io.backstay.device.SmallFile;
+import io.backstay.wire.MachineFacts;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.Path;
+import io.backstay.wire.MachinePreview;
+import java.util.Optional;
+import io.backstay.model.Refusal;
+import java.util.Map;
+import org.slf4j.Logger;
+import io.backstay.nbd.NbdListener;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Set;
+import java.nio.file.attribute.PosixFilePermission;
+/**
+ * Takes a restore from the phase DEFINING to its end, on its own thread. Every step can be repeated
+ * after a crash.
+ *
+ * <p><b>Order.</b> The former definition is saved and all new files are durable before the VM is
+ * defined, so a VM that has the new disks is complete. With {@code --start}, the disks are overlays
+ * on {@link BorrowedDisk}s, which are served until neither the files nor libvirt refer to them.
+ */
+final class Launch {
+  private static final Logger LOG = LoggerFactory.getLogger(Launch.class);
+  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+  private record Served(BorrowedDisk disk, NbdListener listener) {}
+
+  private final Restores.Ground ground;
+  private final Libvirt libvirt;
+  private final Restores restores;
+  private final Map<String, Served> served = new ConcurrentHashMap<>();
+  private volatile RestoreJob job;
+  private volatile long bytesDone;
+  private volatile Optional<String> trouble = Optional.empty();
+  private volatile boolean isCancelled;
+  private volatile boolean isStopped;
+
+  Launch(Restores.Ground ground, Restores restores, RestoreJob job) {
+    this.ground = ground;
+    this.libvirt = ground.libvirt();
+    this.restores = restores;
+    this.job = job;
+  }
+
+  void begin(Runnable whenOver) {
+    ground
+        .time()
+        .fork(
+            "restore " + job.preview().vm(),
+            () -> {
+              try {
+                while (!isStopped && !attempt()) ground.time().sleep(LOOK_EVERY);
+              } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+              } finally {
+                withdraw();
+                whenOver.run();
+              }
+            });
+  }
+
+  /** Does what can be done now. Returns whether the job is over. */
+  private boolean attempt() {
+    try {
+      if (job.order().start()) serve();
+      if (job.phase() == RestoreJob.Phase.DEFINING) define();
+      if (job.phase() == RestoreJob.Phase.STARTED) {
+        if (job.isRehearsal()) rehearse();
+        else stream();
+      }
+      trouble = Optional.empty();
+    } catch (IOException | RuntimeException e) {
+      Optional<String> now = Optional.of(String.valueOf(e.getMessage()));
+      if (!now.equals(trouble)) LOG.warn("the restore of {} will be retried", job.preview().vm(), e);
+      trouble = now;
+    }
+    return job.phase().isOver();
+  }
+
+  // ---- defining and starting
+
+  private void define() throws IOException {
+    Optional<Definition> present = libvirt.stored(job.uuid());
+    boolean wasDefined = present.isPresent() && hasNewDisks(present.get());
+    Bundle bundle = restores.bundle(job);
+    Definition definition = job.definition(bundle, present, _ -> {});
+    try {
+      if (!wasDefined) {
+        if (present.isPresent() && isRunning()) throw new IOException("somebody has started the VM");
+        createFiles(bundle, present);
+        if (job.isRehearsal()) libvirt.create(definition);
+        else libvirt.define(definition);
+      }
+      if (job.order().start() && !isRunning()) libvirt.start(job.uuid());
+    } catch (IOException e) {
+      // Without libvirt, it is unknown whether the call had an effect.
+      if (!libvirt.answers()) throw e;
+      // After a crash, the guest may have run already. Its data is then brought home in any case.
+      if (!job.order().start() || !wasDefined && !(isRunning() && isDefined())) {
+        rollBack(bundle, definition, e);
+        return;
+      }
+    }
+    if (job.order().purpose() == MachineOrder.Purpose.ORIGINAL) include();
+    advance(job.order().start() ? RestoreJob.Phase.STARTED : RestoreJob.Phase.DONE);
+  }
+
+  private boolean isRunning() throws IOException {
+    return libvirt.machine(job.uuid()).filter(VirtualMachine::isRunning).isPresent();
+  }
+
+  private boolean isDefined() throws IOException {
+    Optional<Definition> present = libvirt.stored(job.uuid());
+    return present.isPresent() && hasNewDisks(present.get());
+  }
+
+  /** Also looks at backing files, because somebody may have taken a snapshot since. */
+  private boolean hasNewDisks(Definition definition) throws IOException {
+    String first = job.preview().disks().getFirst().path();
+    return VirtualMachine.elements(VirtualMachine.root(definition.xml()), "source").stream()
+        .anyMatch(source -> source.getAttribute("file").equals(first));
+  }
+
+  private void createFiles(Bundle bundle, Optional<Definition> present) throws IOException {
+    if (present.isPresent())
+      SmallFile.replace(job.files().former(), present.get().xml().getBytes(StandardCharsets.UTF_8));
+    for (MachinePreview.Disk disk : job.preview().disks()) {
+      if (job.order().start()) createOverlay(disk);
+      else moveIntoPlace(disk);
+    }
+    for (Map.Entry<Path, byte[]> file : job.accessories(bundle).entrySet())
+      SmallFile.replace(file.getKey(), file.getValue());
+    sync(Path.of(job.files().directory()));
+    if (!bundle.below(Bundle.TPM).isEmpty()) replaceTpm(bundle.below(Bundle.TPM));
+  }
+
+  private void createOverlay(MachinePreview.Disk disk) throws IOException {
+    Path file = Path.of(disk.path());
+    Path socket = job.files().socket(disk.target());
+    String below =
+        "nbd+unix:///%s?socket=%s"
+            .formatted(socket.getFileName(), URLEncoder.encode(socket.toString(), StandardCharsets.UTF_8).replace("+", "%20"));
+    Files.deleteIfExists(file);
+    Files.createFile(file, OWNER_ONLY);
+    String size = job.sizes().get(disk.target()).toString();
+    libvirt.run("qemu-img", "create", "-q", "-f", "qcow2", "-u", "-F", "raw", "-b", below, disk.path(), size);
+    sync(file);
+  }
+
+  private void moveIntoPlace(MachinePreview.Disk disk) throws IOException {
+    Path file = Path.of(disk.path());
+    if (!Files.exists(file)) Files.move(Path.of(disk.staging()), file);
+    try (RandomAccessFile image = new RandomAccessFile(file.toFile(), "rw")) {
+      image.setLength(job.sizes().get(disk.target()));
+      image.getFD().sync();
+    }
+  }
+
+  /** libvirt gives the files to swtpm's user when the VM starts. */
+  private void replaceTpm(Map<String, byte[]> state) throws IOException {
+    Path directory = tpm();
+    if (Files.exists(directory) && !Files.exists(formerTpm(directory, job)))
+      Files.move(directory, formerTpm(directory, job));
+    deleteTree(directory);
+    for (Map.Entry<String, byte[]> one : state.entrySet()) {
+      Path file = directory.resolve(one.getKey());
+      Files.createDirectories(
+          file.getParent(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx--x--x")));
+      SmallFile.replace(file, one.getValue());
+    }
+    sync(directory);
+    sync(directory.getParent());
+  }
+
+  private Path tpm() throws IOException {
+    return libvirt.home().tpm().resolve(job.uuid());
+  }
+
+  static Path formerTpm(Path directory, RestoreJob job) {
+    return directory.resolveSibling("%s.before-%s".formatted(job.uuid(), job.files().stem()));
+  }
+
+  /** The VM's volumes may now move to this server, and its new disks are added (rule V13). */
+  private void include() throws IOException {
+    ground
+        .settings()
+        .update(all -> {
+          var before = all.choice(job.uuid()).orElse(MachineSettings.Choice.INCLUDED);
+          all.choices().put(job.uuid(), before.named(job.preview().vm()).including(true));
+        });
+  }
+
+  /** Leaves the VM as it was. Disks that were copied in full are kept, because that takes long. */
+  private void rollBack(Bundle bundle, Definition definition, IOException cause) throws IOException {
+    boolean hadFormer = job.preview().former().isPresent();
+    if (isDefined()) {
+      if (hadFormer) libvirt.define(new Definition(Files.readString(job.files().former())));
+      else libvirt.undefine(job.uuid());
+    }
+    Path tpm = tpm();
+    boolean hadTpm = Files.exists(formerTpm(tpm, job));
+    if (hadTpm || job.order().start() && job.order().purpose() != MachineOrder.Purpose.ORIGINAL)
+      deleteTree(tpm);
+    if (hadTpm) Files.move(formerTpm(tpm, job), tpm);
+    String next = "fix the cause and repeat the command; nothing was changed";
+    if (job.order().start()) for (Path file : job.visible(bundle)) Files.deleteIfExists(file);
+    else {
+      SmallFile.replace(job.files().refused(), definition.xml().getBytes(StandardCharsets.UTF_8));
+      next =
+          "the restored disks are kept in %s. Fix the cause, or edit the definition, and run: virsh define %s"
+              .formatted(job.files().directory(), job.files().refused());
+    }
+    if (job.isRehearsal()) job = job.with(new Rehearsing(ground, job).notStarted());
+    fail(
+        Refusal.of(RefusalCode.OTHER, "the restored VM could not be " + (job.order().start() ? "started" : "defined"))
+            .attempted("restore " + job.preview().vm())
+            .found(String.valueOf(cause.getMessage()))
+            .next(next));
+  }
+
+  // ---- bringing the data home
+
+  private void serve() throws IOException {
+    for (MachinePreview.Disk disk : job.preview().disks()) {
+      if (served.containsKey(disk.target())) continue;
+      Optional<Libvirt.User> qemu = libvirt.qemuUser();
+      Path socket = job.files().socket(disk.target());
+      String name = socket.getFileName().toString();
+      var borrowed = new BorrowedDisk(ground.self().servers(), job.access(), disk, name, ground.time());
+      restores.nbd().add(borrowed, WriteCache.DURABLE);
+      try {
+        served.put(disk.target(), new Served(borrowed, restores.nbd().listenUnix(socket, name)));
+      } catch (IOException e) {
+        restores.nbd().remove(name);
+        throw e;
+      }
+      if (qemu.isPresent())
+        Files.setAttribute(socket, "unix:uid", qemu.get().uid(), LinkOption.NOFOLLOW_LINKS);
+    }
+  }
+
+  private void withdraw() {
+    for (Served one : served.values()) {
+      one.listener().close();
+      restores.nbd().remove(one.disk().name());
+      one.disk().close();
+    }
+    served.clear();
+  }
+
+  private void stream() throws IOException {
+    Optional<Definition> current = libvirt.current(job.uuid());
+    long done = 0;
+    boolean isComplete = true;
+    for (MachinePreview.Disk disk : job.preview().disks()) {
+      if (current.isPresent() && current.get().readsFrom(job.files().socket(disk.target()))) {
+        isComplete = false;
+        done += pull(current.get(), disk);
+      } else if (isWhole(disk)) done += disk.sizeBytes();
+      else {
+        abandoned(disk);
+        return;
+      }
+    }
+    bytesDone = done;
+    if (!isComplete) return;
+    forgetBacking();
+    if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid())) libvirt.destroy(job.uuid());
+    advance(RestoreJob.Phase.DONE);
+  }
+
+  /** Only QEMU can copy the data, so a VM that was shut down too early is started paused. */
+  private long pull(Definition current, MachinePreview.Disk disk) throws IOException {
+    if (!current.machine().isRunning() && !isRunning()) libvirt.startPaused(job.uuid());
+    VmDisk which = new VmDisk(job.uuid(), disk.target());
+    Optional<Long> position = libvirt.pulled(which);
+    // The job may have finished since the definition was read.
+    if (position.isEmpty() && !isWhole(disk)) libvirt.pull(which);
+    return Math.min(disk.sizeBytes(), position.orElse(0L));
+  }
+
+  /** The evidence that the archive is no longer needed: the file itself names no backing file. */
+  private boolean isWhole(MachinePreview.Disk disk) throws IOException {
+    if (!Files.exists(Path.of(disk.path()))) return false;
+    String info = libvirt.run("qemu-img", "info", "--force-share", "--output=json", "-f", "qcow2", disk.path());
+    return !Cbor.json().readTree(info).has("backing-filename");
+  }
+
+  /** libvirt usually updates the stored definition too, but not if somebody has edited it. */
+  private void forgetBacking() throws IOException {
+    for (MachinePreview.Disk disk : job.preview().disks()) {
+      Optional<Definition> stored = libvirt.stored(job.uuid());
+      if (stored.isPresent() && stored.get().readsFrom(job.files().socket(disk.target())))
+        libvirt.define(stored.get().withoutBacking(disk.target()));
+    }
+  }
+
+  private void abandoned(MachinePreview.Disk disk) throws IOException {
+    fail(
+        Refusal.of(RefusalCode.TARGET_CHANGED, "the VM or its disk was removed before all data had arrived")
+            .attempted("restore " + job.preview().vm())
+            .found(disk.path() + " is incomplete")
+            .next("delete the files %s/%s-*, and restore the VM again".formatted(job.files().directory(), job.files().stem())));
+  }
+
+  // ---- rehearsing
+
+  private void rehearse() throws IOException {
+    Rehearsing rehearsing = new Rehearsing(ground, job);
+    if (job.rehearsal().isEmpty() && !isCancelled) {
+      Optional<MachineFacts.Rehearsal> outcome = rehearsing.outcome();
+      if (outcome.isEmpty()) return;
+      job = restores.save(job.with(outcome.get()));
+    }
+    if (isRunning()) libvirt.destroy(job.uuid());
+    deleteTree(tpm());
+    advance(RestoreJob.Phase.DONE);
+  }
+
+  /** Ends a rehearsal. A restore that has been launched always runs to its end. */
+  void cancel() {
+    isCancelled = true;
+  }
+
+  // ---- state
+
+  private void advance(RestoreJob.Phase next) throws IOException {
+    if (next.isOver()) release();
+    job = restores.save(job.in(next, ground.time().now()));
+  }
+
+  private void fail(Refusal reason) throws IOException {
+    release();
+    job = restores.save(job.failed(reason, ground.time().now()));
+  }
+
+  private void release() throws IOException {
+    withdraw();
+    job.files().deleteHidden();
+    if (job.rehearsal().isPresent())
+      ground.settings().update(all -> all.rehearsals().put(job.order().prefix(), job.rehearsal().get()));
+  }
+
+  /** The next process continues the job. */
+  void stop() {
+    isStopped = true;
+  }
+
+  long bytesDone() {
+    return bytesDone;
+  }
+
+  /** Why there is no progress. */
+  Optional<String> waiting() {
+    return served.values().stream()
+        .flatMap(one -> one.disk().trouble().stream())
+        .findFirst()
+        .or(() -> trouble);
+  }
+
+  private static void sync(Path path) throws IOException {
+    try (FileChannel channel = FileChannel.open(path)) {
+      channel.force(true);
+    }
+  }
+
+  private static void deleteTree(Path directory) throws IOException {
+    if (!Files.exists(directory)) return;
+    try (Stream<Path> all = Files.walk(directory)) {
+      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) Files.delete(path);
+    }
+  }
+}

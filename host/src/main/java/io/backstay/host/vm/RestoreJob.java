@@ -1,0 +1,123 @@
+package io.backstay.host.vm;
+
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.TreeMap;
+import java.util.Set;
+import java.util.List;
+import java.util.function.Consumer;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.MachinePreview;
+import java.util.Optional;
+import io.backstay.model.Refusal;
+import java.time.Instant;
+import java.util.Map;
+import io.backstay.model.MachineOrder;
+import java.io.IOException;
+import java.nio.file.Path;
+import io.backstay.model.Signed;
+/**
+ * The durable state of one restore or rehearsal on this host.
+ *
+ * @param access lets this server read the points
+ * @param sizes the size of each new disk in bytes, by target; at least that of its point
+ * @param since when the phase began
+ * @param failure present in the phase FAILED
+ */
+record RestoreJob(
+    MachineOrder order,
+    Signed access,
+    MachinePreview preview,
+    NewFiles files,
+    Map<String, Long> sizes,
+    Phase phase,
+    Instant since,
+    Optional<Refusal> failure,
+    Optional<MachineFacts.Rehearsal> rehearsal) {
+
+  /** Each phase is durable before its first effect. */
+  enum Phase {
+    /** Only hidden files exist. Archives may write the staging files. */
+    PREPARED,
+    /** The visible names were free and are now ours. The VM may be defined, and even running. */
+    DEFINING,
+    /** The guest may have written to its new disks, so they are never deleted. */
+    STARTED,
+    DONE,
+    FAILED;
+
+    boolean isOver() {
+      return this == DONE || this == FAILED;
+    }
+  }
+
+  RestoreJob in(Phase next, Instant now) {
+    return new RestoreJob(order, access, preview, files, sizes, next, now, failure, rehearsal);
+  }
+
+  RestoreJob failed(Refusal reason, Instant now) {
+    return new RestoreJob(order, access, preview, files, sizes, Phase.FAILED, now, Optional.of(reason), rehearsal);
+  }
+
+  RestoreJob with(MachineFacts.Rehearsal outcome) {
+    return new RestoreJob(order, access, preview, files, sizes, phase, since, failure, Optional.of(outcome));
+  }
+
+  String uuid() {
+    return preview.uuid();
+  }
+
+  boolean isRehearsal() {
+    return order.purpose() == MachineOrder.Purpose.REHEARSAL;
+  }
+
+  /** The files other than disks that the VM gets, with their content. */
+  Map<Path, byte[]> accessories(Bundle bundle) {
+    Map<Path, byte[]> all = new TreeMap<>();
+    if (bundle.files().containsKey(Bundle.NVRAM)) all.put(files.nvram(), bundle.files().get(Bundle.NVRAM));
+    bundle.below(Bundle.MEDIA).forEach((target, image) -> all.put(files.medium(target), image));
+    return all;
+  }
+
+  /** All files with visible names that the restore creates. */
+  List<Path> visible(Bundle bundle) {
+    List<Path> all = new ArrayList<>(accessories(bundle).keySet());
+    preview.disks().forEach(disk -> all.add(Path.of(disk.path())));
+    preview.former().map(Path::of).ifPresent(all::add);
+    return all;
+  }
+
+  /**
+   * The definition of the restored VM.
+   *
+   * @param present the VM's definition on this host, if it is restored in place
+   * @param warnings receives what had to be left out
+   */
+  Definition definition(Bundle bundle, Optional<Definition> present, Consumer<String> warnings)
+      throws IOException {
+    Map<String, Definition.NewDisk> disks = new TreeMap<>();
+    for (MachinePreview.Disk disk : preview.disks())
+      disks.put(
+          disk.target(),
+          new Definition.NewDisk(
+              Path.of(disk.path()), Optional.of(files.socket(disk.target())).filter(_ -> order.start())));
+    Definition then = bundle.definition();
+    Definition next =
+        switch (order.purpose()) {
+          case ORIGINAL -> then.withDisks(preview.vm(), disks, present);
+          case COPY -> then.copy(preview.vm(), disks);
+          case REHEARSAL -> then.copy(preview.vm(), disks).isolated();
+        };
+    if (bundle.files().containsKey(Bundle.NVRAM)) next = next.withNvram(files.nvram());
+    Set<String> bundled = bundle.below(Bundle.MEDIA).keySet();
+    for (Map.Entry<String, String> medium : next.media().entrySet()) {
+      if (bundled.contains(medium.getKey()) || Files.exists(Path.of(medium.getValue()))) continue;
+      warnings.accept(
+          "%s is not backed up and does not exist on this host, so it was removed from %s"
+              .formatted(medium.getValue(), medium.getKey()));
+      next = next.withoutMedium(medium.getKey());
+    }
+    for (String target : bundled) next = next.withMedium(target, files.medium(target));
+    return next.withUuid(uuid());
+  }
+}

@@ -1,0 +1,311 @@
+package io.backstay.host.vm;
+
+import io.backstay.model.ServerRecord;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Pattern;
+import io.backstay.wire.MachinePreview;
+import io.backstay.seam.CannotFreezeException;
+import java.nio.file.Files;
+import java.util.TreeMap;
+import java.nio.file.LinkOption;
+import io.backstay.wire.MachineFacts;
+import java.util.regex.Matcher;
+import java.util.UUID;
+import io.backstay.wire.MachineCommand;
+import io.backstay.model.Refusal;
+import java.util.stream.Stream;
+import java.time.Instant;
+import io.backstay.model.RefusalCode;
+import java.util.Map;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import io.backstay.model.MachineOrder;
+import java.util.List;
+import io.backstay.model.MachineVolumes;
+import java.time.Duration;
+import java.util.Optional;
+import io.backstay.wire.Reply;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.format.DateTimeFormatter;
+import io.backstay.model.Signed;
+import io.backstay.wire.CatalogView;
+/**
+ * Turns an order into a job, and refuses it if the VM could not run here (rules V12 and V13).
+ * Changes nothing.
+ *
+ * @param id identifies the restore in file names
+ */
+record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access, String id) {
+  private static final DateTimeFormatter FILE_TIME =
+      DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss").withZone(ZoneOffset.UTC);
+
+  /** The kernel allows 107 bytes, and Java a few less. */
+  private static final int SOCKET_BYTES_MAX = 105;
+
+  private static final Duration CONFIRMATION_MAX = Duration.ofSeconds(8);
+
+  /** A host that is declared lost is asked only briefly, in case the operator is mistaken. */
+  private static final Duration OBJECTION_MAX = Duration.ofSeconds(2);
+
+  record Planned(RestoreJob job, Bundle bundle) {}
+
+  Planned plan() throws RefusedException, IOException, InterruptedException {
+    CatalogView view = ground.self().servers().catalog();
+    MachineVolumes volumes = volumes(view);
+    ground.self().grants().checkAccess(access).require(ground.self().name(), order.volume(), volumes.storage());
+    requireLibvirt();
+    requireKnownDisks(volumes);
+    if (isOriginal()) requireOffElsewhere(view, volumes);
+    Moments.Moment moment =
+        new Moments(ground.self().servers(), ground.time(), volumes, order, access).newestComplete(view);
+    Optional<Definition> original = ground.libvirt().stored(volumes.uuid());
+    Optional<Definition> present = original.filter(_ -> isOriginal());
+
+    List<String> warnings = new ArrayList<>(moment.warnings());
+    List<String> resources = new ArrayList<>();
+    RestoreJob job = job(volumes, moment, original, resources, warnings);
+    requireFree(ground.libvirt(), job, moment.bundle());
+    HostNeeds needs = new HostNeeds(job.definition(moment.bundle(), present, warnings::add));
+    requireAvailable(needs);
+    resources.addAll(needs.resources(path -> isOurs(job, moment.bundle(), path)));
+    // What the VM has on this host now, an administrator of this host has given it.
+    if (original.isPresent()) resources.removeAll(new HostNeeds(original.get()).resources(_ -> false));
+    warnAboutDisks(job, moment.bundle(), warnings);
+    return new Planned(job, moment.bundle());
+  }
+
+  private boolean isOriginal() {
+    return order.purpose() == MachineOrder.Purpose.ORIGINAL;
+  }
+
+  private MachineVolumes volumes(CatalogView view) throws RefusedException {
+    MachineVolumes volumes = MachineVolumes.in(view.volumes().values()).get(order.prefix());
+    if (volumes != null && volumes.definition().volume().equals(order.volume())) return volumes;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNKNOWN_VOLUME, order.volume() + " is not the definition of a VM")
+            .next("see: backstay vm list"));
+  }
+
+  private void requireLibvirt() throws RefusedException, IOException {
+    if (ground.libvirt().answers()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, "libvirt does not respond on the host of " + order.storage())
+            .next("start it there ('systemctl start libvirtd'), or choose another host with --on"));
+  }
+
+  private void requireKnownDisks(MachineVolumes volumes) throws RefusedException {
+    if (volumes.disks().keySet().containsAll(order.without())) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.BAD_INPUT, "--without names a disk that is not backed up")
+            .found("the disks are " + String.join(", ", volumes.disks().keySet())));
+  }
+
+  void requireOffElsewhere() throws RefusedException, IOException, InterruptedException {
+    CatalogView view = ground.self().servers().catalog();
+    requireOffElsewhere(view, volumes(view));
+  }
+
+  /** Two running VMs with one identity would disturb the network, and could damage shared data. */
+  private void requireOffElsewhere(CatalogView view, MachineVolumes volumes)
+      throws RefusedException, InterruptedException {
+    Optional<String> home = view.server(volumes.storage()).map(ServerRecord::node);
+    if (home.equals(view.server(order.storage()).map(ServerRecord::node))) return;
+    String host = home.orElse(volumes.storage());
+    boolean isLost = order.lost().filter(lost -> home.isEmpty() || lost.equals(host)).isPresent();
+    Optional<Reply.Machines> there = ask(volumes.storage(), isLost ? OBJECTION_MAX : CONFIRMATION_MAX);
+    String attempted = "restore %s with its own identity".formatted(volumes.prefix());
+    if (there.flatMap(all -> all.find(volumes.uuid())).filter(MachineFacts::running).isPresent())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.IN_USE, "the virtual machine is still running on " + host)
+              .attempted(attempted)
+              .next("shut it down there, or make a copy with --as NAME"));
+    if (isLost || there.filter(all -> all.trouble().isEmpty()).isPresent()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.IN_USE, "the virtual machine may still be running on " + host)
+            .attempted(attempted)
+            .found(there.flatMap(Reply.Machines::trouble).orElse(volumes.storage() + " does not respond"))
+            .next("if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME".formatted(host)));
+  }
+
+  private Optional<Reply.Machines> ask(String storage, Duration patience) throws InterruptedException {
+    return ground
+        .self()
+        .servers()
+        .askAll(List.of(storage), new MachineCommand.ListMachines(true), Reply.Machines.class, ground.time(), patience)
+        .values()
+        .stream()
+        .findFirst();
+  }
+
+  /** The job's preview contains the two lists, which the caller fills. */
+  private RestoreJob job(
+      MachineVolumes volumes,
+      Moments.Moment moment,
+      Optional<Definition> original,
+      List<String> resources,
+      List<String> warnings)
+      throws RefusedException, IOException {
+    Instant now = ground.time().now();
+    String name =
+        switch (order.purpose()) {
+          case ORIGINAL -> original.orElse(moment.bundle().definition()).machine().name();
+          case COPY -> order.name().orElseThrow();
+          case REHEARSAL -> Rehearsing.NAME + volumes.prefix();
+        };
+    String stem =
+        switch (order.purpose()) {
+          case ORIGINAL -> volumes.prefix() + "-" + FILE_TIME.format(now);
+          case COPY -> name;
+          case REHEARSAL -> NewFiles.hidden(id);
+        };
+    NewFiles files = new NewFiles(directory(original).toString(), stem, id);
+    List<MachinePreview.Disk> disks = new ArrayList<>();
+    Map<String, Long> sizes = new TreeMap<>();
+    for (MachinePreview.Disk disk : moment.disks()) {
+      String target = disk.target();
+      if (order.start()) requireShort(files.socket(target));
+      disks.add(
+          new MachinePreview.Disk(
+              target,
+              disk.volume(),
+              disk.sizeBytes(),
+              disk.copies(),
+              files.disk(target, order).toString(),
+              files.staging(target).toString()));
+      // A volume cannot shrink, so the disk could otherwise not be backed up again.
+      long volumeBytes = isOriginal() ? volumes.disks().get(target).sizeBytes() : 0;
+      sizes.put(target, Math.max(disk.sizeBytes(), volumeBytes));
+    }
+    String uuid =
+        isOriginal()
+            ? volumes.uuid()
+            : new UUID(ground.time().random().nextLong(), ground.time().random().nextLong()).toString();
+    Optional<String> former = original.filter(_ -> isOriginal()).map(_ -> files.former().toString());
+    var preview = new MachinePreview(name, uuid, moment.time(), disks, former, resources, warnings);
+    return new RestoreJob(
+        order, access, preview, files, sizes, RestoreJob.Phase.PREPARED, now, Optional.empty(), Optional.empty());
+  }
+
+  /** By default, the new disks go next to the VM's present ones. */
+  private Path directory(Optional<Definition> original) throws RefusedException, IOException {
+    Path directory = order.directory().map(Path::of).orElse(Scratch.IMAGES).normalize();
+    if (order.directory().isEmpty() && original.isPresent()) {
+      Optional<String> first =
+          original.get().machine().disks().stream().flatMap(disk -> disk.source().stream()).findFirst();
+      try {
+        directory = Scratch.directory(first, Scratch.IMAGES);
+      } catch (CannotFreezeException e) {
+        // The check below explains it.
+      }
+    }
+    NewFiles.requireUsable(ground.libvirt(), directory, "--to");
+    return directory;
+  }
+
+  private static void requireShort(Path socket) throws RefusedException {
+    int excess = socket.toString().getBytes(StandardCharsets.UTF_8).length - SOCKET_BYTES_MAX;
+    if (excess <= 0) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNUSABLE_PATH, "the directory's path is too long for a socket")
+            .found(socket.toString())
+            .next("use --to with a path that is %d characters shorter".formatted(excess)));
+  }
+
+  /** Checked again before the VM is defined, because copying its data may take hours. */
+  static void requireFree(Libvirt libvirt, RestoreJob job, Bundle bundle)
+      throws RefusedException, IOException {
+    String name = job.preview().vm();
+    for (Definition other : libvirt.all()) {
+      VirtualMachine machine = other.machine();
+      if (machine.uuid().equals(job.uuid())) requireOff(libvirt, machine, job);
+      else if (machine.name().equals(name))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.ALREADY_EXISTS, "a virtual machine with that name already exists")
+                .attempted("restore a VM as " + name)
+                .found("its UUID is " + machine.uuid())
+                .next("choose another name with --as"));
+    }
+    for (Path file : job.visible(bundle))
+      if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.NOT_EMPTY, "a file with the name of a new disk already exists")
+                .attempted("restore a VM as " + name)
+                .found(file.toString())
+                .next("delete that file, or choose another name with --as or directory with --to"));
+  }
+
+  /**
+   * A running VM writes to its disks, and a VM with saved memory would resume in a state that does
+   * not match the restored disks.
+   */
+  private static void requireOff(Libvirt libvirt, VirtualMachine machine, RestoreJob job)
+      throws RefusedException, IOException {
+    Refusal refusal =
+        Refusal.of(RefusalCode.IN_USE, "the virtual machine must be shut down")
+            .attempted("restore %s in place".formatted(machine.name()));
+    if (machine.isRunning())
+      throw new RefusedException(
+          refusal.found("it is running").next("shut down the VM first: virsh shutdown " + machine.name()));
+    if (libvirt.hasSavedMemory(machine.uuid()))
+      throw new RefusedException(
+          refusal
+              .found("libvirt has a saved memory state for the VM, which would not match the restored disks")
+              .next("start the VM and shut it down, or discard the saved state: virsh managedsave-remove " + machine.name()));
+    if (job.preview().former().isEmpty())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.ALREADY_EXISTS, "the virtual machine was defined during the restore")
+              .next("to replace its disks, repeat the command with --in-place"));
+  }
+
+  private void requireAvailable(HostNeeds needs) throws RefusedException, IOException {
+    List<String> missing = new ArrayList<>(needs.missing(ground.libvirt()));
+    if (order.purpose() == MachineOrder.Purpose.REHEARSAL && needs.memoryBytes() > availableMemoryBytes())
+      missing.add("%d MiB of free memory".formatted(needs.memoryBytes() >> 20));
+    if (missing.isEmpty()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNSUPPORTED, "the host lacks something that the virtual machine needs")
+            .attempted("restore %s on the host of %s".formatted(order.prefix(), order.storage()))
+            .found("missing: " + String.join("; ", missing))
+            .next("provide it on that host, or choose another host with --on. Nothing was copied"));
+  }
+
+  /** A rehearsal must not push the host's real guests out of memory. */
+  private static long availableMemoryBytes() throws IOException {
+    Matcher available =
+        Pattern.compile("MemAvailable:\\s*(\\d+)").matcher(Files.readString(Path.of("/proc/meminfo")));
+    return available.find() ? Long.parseLong(available.group(1)) << 10 : Long.MAX_VALUE;
+  }
+
+  private static boolean isOurs(RestoreJob job, Bundle bundle, String path) {
+    return Stream.concat(
+            job.visible(bundle).stream(),
+            job.preview().disks().stream().map(disk -> job.files().socket(disk.target())))
+        .anyMatch(file -> file.toString().equals(path));
+  }
+
+  private void warnAboutDisks(RestoreJob job, Bundle bundle, List<String> warnings) throws IOException {
+    boolean isInPlace = job.preview().former().isPresent();
+    for (VirtualMachine.Disk disk : bundle.definition().machine().disks()) {
+      String target = disk.target();
+      if (!job.sizes().containsKey(target))
+        warnings.add(
+            "%s is not %s, so it is %s"
+                .formatted(
+                    target,
+                    order.without().contains(target) ? "restored" : "backed up",
+                    isInPlace ? "left unchanged" : "omitted from the restored VM"));
+      else if (disk.isEncrypted())
+        warnings.add("%s was encrypted, but the restored disk is not".formatted(target));
+    }
+    for (MachinePreview.Disk disk : job.preview().disks())
+      if (job.sizes().get(disk.target()) > disk.sizeBytes())
+        warnings.add("%s was enlarged after that moment, and keeps its larger size".formatted(disk.target()));
+    Path tpm = ground.libvirt().home().tpm().resolve(job.uuid());
+    if (isInPlace && !bundle.below(Bundle.TPM).isEmpty() && Files.exists(tpm))
+      warnings.add(
+          "the TPM's state is replaced too. To switch back, rename %s to %s"
+              .formatted(Launch.formerTpm(tpm, job), tpm));
+  }
+}

@@ -1,0 +1,33 @@
+package io.backstay.model;
+
+import java.util.Objects;
+import java.util.Optional;
+/**
+ * An operator's signed permission for a storage server to read the points of virtual machines, and
+ * to boot them in a rehearsal (rules V12 and V17). It does not expire, so that a schedule can use
+ * it. Defining or replacing a VM also needs a {@link Grant}.
+ *
+ * @param volumes in the format of {@link Names#matching}
+ * @param storage the server that may read; empty for the one that backs up the volume
+ */
+public record MachineAccess(String group, String volumes, Optional<String> storage) {
+  public MachineAccess {
+    Objects.requireNonNull(group, "group");
+    Objects.requireNonNull(volumes, "volumes");
+    Objects.requireNonNull(storage, "storage");
+  }
+
+  /**
+   * @param own the server that backs up the volume
+   * @throws RefusedException {@code not-authorised}
+   */
+  public void require(String reader, String volume, String own) throws RefusedException {
+    if (storage.orElse(own).equals(reader) && Names.matching(volumes).matcher(volume).matches())
+      return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "the permission is for another VM or server")
+            .attempted("read %s on %s".formatted(volume, reader))
+            .found("a permission for %s on %s".formatted(volumes, storage.orElse(own)))
+            .next("use the backstay command, which signs the permission"));
+  }
+}

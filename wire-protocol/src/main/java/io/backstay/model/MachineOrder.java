@@ -1,0 +1,81 @@
+package io.backstay.model;
+
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Instant;
+import java.util.Optional;
+import java.time.Duration;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.util.List;
+/**
+ * What a storage server is asked to make of a virtual machine's backup (rules V12, V13 and V17). The
+ * definition is not part of it: the server reads that from an archive. A {@link Grant} covers
+ * exactly one order.
+ *
+ * @param volume the volume of the VM's definition
+ * @param storage the server on the host that gets the VM
+ * @param name the name of a copy; empty for other purposes
+ * @param at use the last complete moment up to this time; empty for the newest
+ * @param archive read only from this archive; empty for any that has the moment
+ * @param directory absolute path for the new disks; empty for the default
+ * @param start whether the VM starts at once, before its data has arrived
+ * @param lost the VM's own host, if an operator declares it lost
+ * @param without targets of disks to leave out
+ * @param approved the host resources that the definition may use; see {@link
+ *     io.backstay.wire.MachinePreview#hostResources}
+ * @param patience how long a rehearsal waits for the guest; empty for the default
+ */
+@RecordBuilder
+@JsonInclude(JsonInclude.Include.NON_EMPTY)
+public record MachineOrder(
+    String volume,
+    String storage,
+    Purpose purpose,
+    Optional<String> name,
+    Optional<Instant> at,
+    Optional<String> archive,
+    Optional<String> directory,
+    Boolean start,
+    Optional<String> lost,
+    List<String> without,
+    List<String> approved,
+    Optional<Duration> patience) {
+  /** The command in the {@link Grant}. */
+  public static final String GRANT = "restore-machine";
+
+  /** Which VM gets the restored disks. */
+  public enum Purpose {
+    /** The VM itself, with its UUID and MAC addresses, on its own host or another one. */
+    ORIGINAL,
+    /** A new VM whose network links are down (rule V8). */
+    COPY,
+    /** A temporary VM without a network. */
+    REHEARSAL
+  }
+
+  public MachineOrder {
+    Names.requireNew("volume", volume);
+    Names.require("server", storage);
+    if (purpose == null)
+      throw new IllegalArgumentException("'purpose' is missing: specify ORIGINAL or COPY");
+    if (name.isPresent() != (purpose == Purpose.COPY))
+      throw new IllegalArgumentException("a copy needs a name, and only a copy can have one");
+    name.ifPresent(given -> Names.requireNew("VM", given));
+    if (directory.filter(path -> !path.startsWith("/")).isPresent())
+      throw new IllegalArgumentException("the directory is not absolute: " + directory.get());
+    start = purpose == Purpose.REHEARSAL || Boolean.TRUE.equals(start);
+    without = without == null ? List.of() : List.copyOf(without);
+    approved = approved == null ? List.of() : List.copyOf(approved);
+  }
+
+  public static MachineOrderBuilder builder() {
+    return MachineOrderBuilder.builder();
+  }
+
+  public MachineOrderBuilder copy() {
+    return MachineOrderBuilder.builder(this);
+  }
+
+  public String prefix() {
+    return MachineVolumes.prefixOf(volume);
+  }
+}
