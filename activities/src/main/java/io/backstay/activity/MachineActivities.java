@@ -1,11 +1,12 @@
 package io.backstay.activity;
 
-import io.backstay.model.Signed;
-import io.temporal.activity.ActivityInterface;
 import io.backstay.model.MachineOrder;
-import io.backstay.wire.Reply;
-import io.temporal.activity.ActivityMethod;
+import io.backstay.model.Signed;
 import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import io.temporal.activity.ActivityInterface;
+import io.temporal.activity.ActivityMethod;
+
 /** The steps of a VM's restore or rehearsal at its storage server: see {@link MachineCommand}. */
 @ActivityInterface
 public interface MachineActivities {

@@ -1,11 +1,12 @@
 package io.backstay.activity;
 
-import io.backstay.wire.Reply;
-import java.util.Optional;
-import io.backstay.wire.MachinePreview;
+import io.backstay.model.MachineOrder;
 import io.backstay.model.Signed;
 import io.backstay.wire.MachineCommand;
-import io.backstay.model.MachineOrder;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import java.util.Optional;
+
 /** Implements {@link MachineActivities} with one command each. */
 public record MachineCalls(ServerCalls calls) implements MachineActivities {
   @Override

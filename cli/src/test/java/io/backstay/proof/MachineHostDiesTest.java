@@ -1,41 +1,44 @@
 package io.backstay.proof;
 
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
-import java.io.IOException;
-import io.backstay.device.Tools;
-import java.util.Base64;
-import java.util.List;
-import java.util.concurrent.Callable;
-import org.junit.jupiter.api.TestInstance;
-import java.util.Locale;
-import io.backstay.seam.Time;
-import org.junit.jupiter.api.BeforeAll;
-import java.nio.file.Files;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.Iterator;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.MethodOrderer;
-import java.util.HashSet;
-import java.util.Comparator;
-import org.junit.jupiter.api.parallel.ExecutionMode;
-import org.junit.jupiter.api.TestMethodOrder;
-import io.backstay.wire.Cbor;
-import io.backstay.twin.Slow;
-import org.junit.jupiter.api.Order;
-import java.util.Map;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterAll;
+import io.backstay.device.Tools;
 import io.backstay.model.RefusalCode;
+import io.backstay.seam.Time;
+import io.backstay.twin.Slow;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
 /**
  * Two hypervisors and an operator's machine, all installed from the package, with Debian's libvirt.
- * A Linux guest with UEFI, a TPM and its root on LVM runs on h2, which also has its primary archive.
- * Then h2 is destroyed (rules V11 to V15 and V17). Prints the times for the benchmarks page.
+ * A Linux guest with UEFI, a TPM and its root on LVM runs on h2, which also has its primary
+ * archive. Then h2 is destroyed (rules V11 to V15 and V17). Prints the times for the benchmarks
+ * page.
  */
 @Slow
 @EnabledIfSystemProperty(named = "backstay.long", matches = "true")
@@ -45,7 +48,8 @@ import io.backstay.model.RefusalCode;
 class MachineHostDiesTest {
   private static final String PACKAGES =
       "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq";
-  private static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
+  private static final String INSTALL =
+      "apt-get install --yes --no-install-recommends /backstay.deb";
   private static final String OPERATOR = "h3";
   private static final String IMAGES = "/var/lib/libvirt/images";
   private static final String SUMS = "cd /srv; sha256sum data /dev/vdb /etc/fstab";
@@ -88,13 +92,19 @@ class MachineHostDiesTest {
   @BeforeAll
   void install(@TempDir Path scratch) throws Exception {
     Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
-    Path script = Path.of(System.getProperty("backstay.root", ".."), "deployment/guest").toRealPath();
+    Path script =
+        Path.of(System.getProperty("backstay.root", ".."), "deployment/guest").toRealPath();
     hosts = RealHosts.with(scratch, PACKAGES, "h1", "h2", OPERATOR);
     new Tools(System.getenv("PATH")).run(script.toString(), guest.toString(), "uefi");
     hosts.trainPackage();
     hosts.givePackage("h1", "h2", OPERATOR);
     for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
-    on("h1", INSTALL, "backstay up --address h1", "echo 'a long passphrase' >pass", "backstay kit write kit --passphrase-file pass");
+    on(
+        "h1",
+        INSTALL,
+        "backstay up --address h1",
+        "echo 'a long passphrase' >pass",
+        "backstay kit write kit --passphrase-file pass");
     String invitation = on("h1", "backstay host invite h2 --storages 1 --archives 1");
     on("h2", INSTALL, "echo %s | backstay join -".formatted(invitation.strip()));
     on("h1", "backstay operator add alice --to /alice", "tar -C / -cf /keys alice");
@@ -102,7 +112,11 @@ class MachineHostDiesTest {
     on(OPERATOR, INSTALL, "tar -C / -xf /keys");
     Files.copy(guest.resolve("uefi.qcow2"), hosts.at("h2", IMAGES + "/web.qcow2"));
     Files.writeString(hosts.at("h2", "/web.xml"), GUEST);
-    on("h2", "head -c 1M /dev/urandom >%s/seed.iso".formatted(IMAGES), "virsh define /web.xml", "virsh start web");
+    on(
+        "h2",
+        "head -c 1M /dev/urandom >%s/seed.iso".formatted(IMAGES),
+        "virsh define /web.xml",
+        "virsh start web");
     awaitAgent("h2", "web");
   }
 
@@ -116,8 +130,13 @@ class MachineHostDiesTest {
   void aPolicyBacksUpTheGuestAndADiskThatIsAttachedLater() throws Exception {
     JsonNode added = operator("vm add web --archive a1 --schedule 1d --keep 14d --copy a0");
     assertThat(added.path("warnings")).isEmpty();
-    on("h2", "qemu-img create -f qcow2 %s/data.qcow2 256M".formatted(IMAGES), "virsh attach-disk web %s/data.qcow2 vdb --subdriver qcow2".formatted(IMAGES));
-    inGuest("h2", "until [ -e /dev/vdb ]; do sleep 1; done; head -c 20000000 /dev/urandom | tee /srv/data >/dev/vdb; sync");
+    on(
+        "h2",
+        "qemu-img create -f qcow2 %s/data.qcow2 256M".formatted(IMAGES),
+        "virsh attach-disk web %s/data.qcow2 vdb --subdriver qcow2".formatted(IMAGES));
+    inGuest(
+        "h2",
+        "until [ -e /dev/vdb ]; do sleep 1; done; head -c 20000000 /dev/urandom | tee /srv/data >/dev/vdb; sync");
     sums = inGuest("h2", SUMS);
 
     for (String schedule : List.of("web", "web-copy-a0")) {
@@ -132,9 +151,13 @@ class MachineHostDiesTest {
   private boolean hasMoment(String archive) throws Exception {
     Set<String> newest = new HashSet<>();
     for (String target : List.of("vda", "vdb", "definition")) {
-      RealHosts.Answer answer = asOperator("point list web-%s --archive %s".formatted(target, archive));
+      RealHosts.Answer answer =
+          asOperator("point list web-%s --archive %s".formatted(target, archive));
       if (answer.exit() != 0) return false;
-      newest.add(Cbor.json().readTree(answer.out()).findValuesAsText("time").stream().max(Comparator.naturalOrder()).orElse(target));
+      newest.add(
+          Cbor.json().readTree(answer.out()).findValuesAsText("time").stream()
+              .max(Comparator.naturalOrder())
+              .orElse(target));
     }
     return newest.size() == 1;
   }
@@ -142,8 +165,10 @@ class MachineHostDiesTest {
   @Test
   @Order(2)
   void theRunningGuestKeepsItsIdentityToItself() throws Exception {
-    assertThat(asOperator("vm restore web --on h1").err()).contains("will be a copy", "is running on h2");
-    assertThat(asOperator("vm restore web --on h1 --lost h2").err()).contains("still running on h2");
+    assertThat(asOperator("vm restore web --on h1").err())
+        .contains("will be a copy", "is running on h2");
+    assertThat(asOperator("vm restore web --on h1 --lost h2").err())
+        .contains("still running on h2");
   }
 
   @Test
@@ -153,27 +178,38 @@ class MachineHostDiesTest {
     hosts.succeed("wipe", "h2");
     operator("schedule trigger web"); // These backups wait for the lost host.
     assertThat(asOperator("vm restore web --on h1").err()).contains("--lost h2");
-    timed("a VM runs on another host", () -> {
-      operator("vm restore web --as timed --on h1 --lost h2 --start --detach");
-      await("the start", () -> on("h1", "virsh list --name").contains("timed"));
-    });
+    timed(
+        "a VM runs on another host",
+        () -> {
+          operator("vm restore web --as timed --on h1 --lost h2 --start --detach");
+          await("the start", () -> on("h1", "virsh list --name").contains("timed"));
+        });
     timed("its guest has booted", () -> awaitAgent("h1", "timed"));
     operator("run wait restore-machine/web/s0/timed");
     on("h1", "virsh destroy timed", "virsh undefine timed --nvram");
 
-    Iterator<String> servers = List.of("s0", "w0", "a0", "s0", "temporal", "c0", "a0", "s0").iterator();
+    Iterator<String> servers =
+        List.of("s0", "w0", "a0", "s0", "temporal", "c0", "a0", "s0").iterator();
     for (double seconds = 2; servers.hasNext(); seconds *= 1.3) {
-      hosts.run(OPERATOR, "timeout --foreground -s KILL %.1f backstay --dir /alice vm restore web --on h1 --lost h2 --start".formatted(seconds));
+      hosts.run(
+          OPERATOR,
+          "timeout --foreground -s KILL %.1f backstay --dir /alice vm restore web --on h1 --lost h2 --start"
+              .formatted(seconds));
       if (hasRun()) kill(servers.next());
     }
     JsonNode restored = operator("run wait restore-machine/web");
 
-    assertThat(restored.path("warnings").toString()).contains("a0 is now the primary archive").doesNotContain("not yet");
+    assertThat(restored.path("warnings").toString())
+        .contains("a0 is now the primary archive")
+        .doesNotContain("not yet");
     awaitAgent("h1", "web");
     assertThat(inGuest("h1", SUMS)).isEqualTo(sums);
     assertThat(on("h1", "virsh domuuid web")).isEqualTo(uuid);
-    assertThat(on("h1", "virsh dumpxml web")).contains("52:54:00:12:34:56", "-sda.iso").doesNotContain("nbd", "state='down'");
-    assertThat(on("h1", "ps -o user:20= -C qemu-system-x86_64 -C qemu-system-x86")).contains("libvirt-qemu");
+    assertThat(on("h1", "virsh dumpxml web"))
+        .contains("52:54:00:12:34:56", "-sda.iso")
+        .doesNotContain("nbd", "state='down'");
+    assertThat(on("h1", "ps -o user:20= -C qemu-system-x86_64 -C qemu-system-x86"))
+        .contains("libvirt-qemu");
   }
 
   private boolean hasRun() throws Exception {
@@ -181,8 +217,15 @@ class MachineHostDiesTest {
   }
 
   private void kill(String server) throws Exception {
-    String pid = server.equals("temporal") ? ".temporal.pid" : ".servers[] | select(.name == \"%s\") | .pid".formatted(server);
-    await("a process of " + server, () -> hosts.run("h1", "kill -KILL $(backstay status -o json | jq '%s')".formatted(pid)).exit() == 0);
+    String pid =
+        server.equals("temporal")
+            ? ".temporal.pid"
+            : ".servers[] | select(.name == \"%s\") | .pid".formatted(server);
+    await(
+        "a process of " + server,
+        () ->
+            hosts.run("h1", "kill -KILL $(backstay status -o json | jq '%s')".formatted(pid)).exit()
+                == 0);
   }
 
   @Test
@@ -202,11 +245,17 @@ class MachineHostDiesTest {
     String token = operator("console token --name files --rights files").path("token").asText();
     String url = operator("console").path("url").asText().replaceAll("(//[^/]+).*", "$1");
     for (String file : List.of("/srv/data", "/etc/fstab"))
-      timed("the download of " + file, () -> {
-        String sum =
-            on("h1", "set -o pipefail", "curl -fsSk -H 'Authorization: Bearer %s' '%s/api/v1/volumes/web-vda/download?path=%s' | sha256sum".formatted(token, url, file));
-        assertThat(sums).contains(sum.split(" ")[0]);
-      });
+      timed(
+          "the download of " + file,
+          () -> {
+            String sum =
+                on(
+                    "h1",
+                    "set -o pipefail",
+                    "curl -fsSk -H 'Authorization: Bearer %s' '%s/api/v1/volumes/web-vda/download?path=%s' | sha256sum"
+                        .formatted(token, url, file));
+            assertThat(sums).contains(sum.split(" ")[0]);
+          });
   }
 
   @Test
@@ -242,34 +291,57 @@ class MachineHostDiesTest {
         "echo \"<domain type='qemu'><name>thin</name><memory>65536</memory><os><type>hvm</type></os><devices><disk type='file'><driver type='qcow2'/><source file='/srv/thin/vda'/><target dev='vda'/></disk></devices></domain>\" >/thin.xml",
         "virsh define /thin.xml; virsh start thin --paused");
 
-    timed("vm add and the first backup of a thin 2 TiB disk", () -> operator("vm add thin --archive a0 --schedule 1d"));
+    timed(
+        "vm add and the first backup of a thin 2 TiB disk",
+        () -> operator("vm add thin --archive a0 --schedule 1d"));
     timed("its next backup", () -> operator("backup hash vm:thin"));
     timed("its restore", () -> operator("vm restore thin --as thin2 --to " + IMAGES));
     timed("its restore with --start", () -> operator("vm restore thin --as thin3 --start"));
 
     for (String copy : List.of("thin2-vda.img", "thin3-vda.qcow2"))
-      on("h1", "qemu-img compare -U /srv/thin/vda $(find /srv/thin %s -name %s)".formatted(IMAGES, copy));
+      on(
+          "h1",
+          "qemu-img compare -U /srv/thin/vda $(find /srv/thin %s -name %s)"
+              .formatted(IMAGES, copy));
   }
 
   private void awaitAgent(String host, String vm) throws Exception {
-    await("the agent of " + vm, () -> hosts.run(host, "virsh qemu-agent-command %s '{\"execute\":\"guest-ping\"}'".formatted(vm)).exit() == 0);
+    await(
+        "the agent of " + vm,
+        () ->
+            hosts
+                    .run(
+                        host,
+                        "virsh qemu-agent-command %s '{\"execute\":\"guest-ping\"}'".formatted(vm))
+                    .exit()
+                == 0);
   }
 
   /** Runs shell commands in the guest, and returns their output. */
   private String inGuest(String host, String commands) throws Exception {
-    JsonNode started = agent(host, "guest-exec", Map.of("path", "/bin/sh", "arg", List.of("-ec", commands), "capture-output", true));
+    JsonNode started =
+        agent(
+            host,
+            "guest-exec",
+            Map.of("path", "/bin/sh", "arg", List.of("-ec", commands), "capture-output", true));
     JsonNode[] status = new JsonNode[1];
-    await(commands, () -> {
-      status[0] = agent(host, "guest-exec-status", Map.of("pid", started.path("pid").asInt()));
-      return status[0].path("exited").asBoolean();
-    });
+    await(
+        commands,
+        () -> {
+          status[0] = agent(host, "guest-exec-status", Map.of("pid", started.path("pid").asInt()));
+          return status[0].path("exited").asBoolean();
+        });
     assertThat(status[0].path("exitcode").asInt(-1)).as("%s", status[0]).isZero();
-    return new String(Base64.getDecoder().decode(status[0].path("out-data").asText()), StandardCharsets.UTF_8);
+    return new String(
+        Base64.getDecoder().decode(status[0].path("out-data").asText()), StandardCharsets.UTF_8);
   }
 
   private JsonNode agent(String host, String command, Map<String, ?> arguments) throws Exception {
-    String request = Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
-    return Cbor.json().readTree(on(host, "virsh qemu-agent-command web --timeout 60 '%s'".formatted(request))).path("return");
+    String request =
+        Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
+    return Cbor.json()
+        .readTree(on(host, "virsh qemu-agent-command web --timeout 60 '%s'".formatted(request)))
+        .path("return");
   }
 
   private String on(String host, String... lines) throws IOException, InterruptedException {

@@ -31,7 +31,7 @@ final class RealHosts implements AutoCloseable {
   private final String name = "backstay-test-" + ProcessHandle.current().pid();
 
   private RealHosts(Path root, Path scratch, boolean seeBuild, String packages) {
- this.packages = packages;
+    this.packages = packages;
     this.seeBuild = seeBuild;
     this.script = root.resolve("deployment/hosts");
     this.launcher = Path.of(System.getProperty("backstay.launcher", root + "/backstay"));
@@ -56,7 +56,8 @@ final class RealHosts implements AutoCloseable {
    *
    * @param packages Debian packages, separated by spaces
    */
-  static RealHosts with(Path scratch, String packages, String... hosts) throws IOException, InterruptedException {
+  static RealHosts with(Path scratch, String packages, String... hosts)
+      throws IOException, InterruptedException {
     return up(scratch, false, packages, hosts);
   }
 

@@ -1,9 +1,9 @@
 package io.backstay.client;
 
-import io.backstay.client.machine.MachineClient;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.console.ConsoleClient;
 import io.backstay.client.file.FileClient;
+import io.backstay.client.machine.MachineClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;

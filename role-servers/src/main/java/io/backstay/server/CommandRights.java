@@ -1,6 +1,5 @@
 package io.backstay.server;
 
-import io.backstay.wire.MachineCommand;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -12,6 +11,7 @@ import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.HashSource;
+import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolCommand;
@@ -148,10 +148,11 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           RUNS;
       case Command.ForDqlite _ -> EnumSet.of(Role.WORKER);
       // virtual machines; the receiver also checks the operator's signatures
-      case MachineCommand.ListMachines _ -> VIEWERS;
+      case MachineCommand.ListMachines list -> list.fresh() ? MEMBERS : VIEWERS;
       case MachineCommand.IncludeMachine _,
           MachineCommand.ExcludeMachine _,
-          MachineCommand.PreviewMachine _ -> OPERATOR;
+          MachineCommand.PreviewMachine _ ->
+          OPERATOR;
       case Command.ForMachines _ -> RUNS;
       case Command.ForBorrowers _ -> EnumSet.of(Role.STORAGE);
       case Command.SignOfLife _ -> EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);

@@ -1,7 +1,7 @@
 package io.backstay.server;
 
-import io.backstay.model.MachineAccess;
 import io.backstay.model.Grant;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Pass;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;

@@ -1,8 +1,8 @@
 package io.backstay.server;
 
-import io.backstay.model.MachineAccess;
 import io.backstay.authority.Authority;
 import io.backstay.model.Grant;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.NodeList;
 import io.backstay.model.Pass;
 import io.backstay.model.PathPermission;

@@ -1,16 +1,17 @@
 package io.backstay.storage;
 
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusedException;
-import java.util.function.Supplier;
-import java.util.Map;
-import io.backstay.wire.Reply;
-import java.util.List;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
 import io.backstay.wire.MachineCommand;
-import java.util.Optional;
+import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
 /** The virtual machines on a storage server's host. */
 public interface MachineHost {
   /** For a server that does not look for virtual machines. */
@@ -29,8 +30,13 @@ public interface MachineHost {
   default Reply answer(MachineCommand command)
       throws RefusedException, IOException, InterruptedException {
     if (command instanceof MachineCommand.ListMachines)
-      return new Reply.Machines(List.of(), List.of(), Optional.empty(), false);
+      return Reply.Machines.unknown("this server does not manage VMs", false, List.of());
     throw new RefusedException(RefusalCode.UNSUPPORTED, "this server does not manage VMs");
+  }
+
+  /** Registers the metrics, and returns the task that refreshes them. */
+  default Runnable measure(MeterRegistry registry) {
+    return () -> {};
   }
 
   /** What is wrong with the given VM disks, by volume. Does not wait long for libvirt. */

@@ -1,8 +1,5 @@
 package io.backstay.storage;
 
-import io.backstay.model.VmDisk;
-import java.util.Map;
-import io.backstay.wire.MachineCommand;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -11,6 +8,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Signed;
+import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeKind;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.seam.DeviceFacts;
@@ -40,6 +38,7 @@ import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.Frame;
 import io.backstay.wire.HashRanges;
 import io.backstay.wire.HashSource;
+import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -51,6 +50,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -96,7 +96,11 @@ public final class StorageService implements RoleService {
   }
 
   private StorageService(
-      RoleParts given, SharedMemories memories, VolumeDoor door, LogSettings usual, MachineHost machines)
+      RoleParts given,
+      SharedMemories memories,
+      VolumeDoor door,
+      LogSettings usual,
+      MachineHost machines)
       throws IOException {
     this.machines = machines;
     this.parts = given.with(signed -> own(given, signed));
@@ -153,10 +157,12 @@ public final class StorageService implements RoleService {
   @Override
   public void measure(MeterRegistry registry) {
     LogMeters logs = new LogMeters(registry, parts.time());
+    Runnable ofMachines = machines.measure(registry);
     operations.measure(
         registry,
         () -> {
           logged.sample();
+          ofMachines.run();
           logs.show(logged.allFacts());
         });
   }
@@ -181,10 +187,11 @@ public final class StorageService implements RoleService {
     return switch (command) {
       case Command.ForOperations operation -> operations.answer(operation);
       case Command.ListVolumes list -> volumes(list);
- case MachineCommand machine -> machines.answer(machine);
+      case MachineCommand machine -> machines.answer(machine);
       case Command.ExamineDevice examine -> found(examine);
       case Command.ExamineTarget target -> targets.examine(target);
-      case Command.ForLoggedVolume change -> loggedCommands.answer(change, one -> facts(one, Map.of()));
+      case Command.ForLoggedVolume change ->
+          loggedCommands.answer(change, one -> facts(one, Map.of()));
       case HashRanges hash -> logged.compared(hash.volume()).hash(hash, parts.pool());
       case HashSource hash -> hashed(hash);
       case DqliteCommand dqlite ->
@@ -217,7 +224,9 @@ public final class StorageService implements RoleService {
   private Reply.Volumes volumes(Command.ListVolumes list) throws InterruptedException {
     Map<String, ReportedProblem> ofDisks =
         machines.troubles(
-            records().stream().filter(one -> list.includes(one.volume()) && isOfMachine(one)).toList());
+            records().stream()
+                .filter(one -> list.includes(one.volume()) && isOfMachine(one))
+                .toList());
     return new Reply.Volumes(
         store.all().stream()
             .filter(one -> list.includes(one.volume()))

@@ -1,7 +1,7 @@
 package io.backstay.storage;
 
-import io.backstay.model.MachineVolumes;
 import io.backstay.model.LogPlan;
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -164,8 +164,12 @@ record VolumePaths(RoleParts parts, LoggedVolumes logged) {
               "the volume's data file %s is missing".formatted(record.device()))
           .next("run: backstay restore %s --in-place".formatted(volume));
     if (record.source().machine().isPresent())
-      return Refusal.of(RefusalCode.NOT_FOUND, "the disk was detached, or its VM was removed or defined again")
-          .next("back up the VM as it is now: backstay backup hash vm:" + MachineVolumes.prefixOf(volume));
+      return Refusal.of(
+              RefusalCode.NOT_FOUND,
+              "the disk was detached, or its VM was removed or defined again")
+          .next(
+              "back up the VM as it is now: backstay backup hash vm:"
+                  + MachineVolumes.prefixOf(volume));
     String what = record.source().isFile() ? "file" : "disk";
     return Refusal.of(RefusalCode.NOT_FOUND, "the %s %s is gone".formatted(what, record.device()))
         .next(

@@ -1,8 +1,7 @@
 package io.backstay.authority;
 
-import java.util.Arrays;
-import io.backstay.model.MachineAccess;
 import io.backstay.model.Grant;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Names;
 import io.backstay.model.NodeList;
 import io.backstay.model.OperatorList;
@@ -34,6 +33,7 @@ import java.security.cert.PKIXParameters;
 import java.security.cert.TrustAnchor;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Date;
 import java.util.List;
 import java.util.Optional;

@@ -1,8 +1,8 @@
 package io.backstay.authority;
 
-import io.backstay.model.MachineAccess;
 import io.backstay.model.Bytes;
 import io.backstay.model.Grant;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.PathPermission;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.SharedRetention;

@@ -2,6 +2,7 @@ package io.backstay.model;
 
 import java.util.Objects;
 import java.util.Optional;
+
 /**
  * An operator's signed permission for a storage server to read the points of virtual machines, and
  * to boot them in a rehearsal (rules V12 and V17). It does not expire, so that a schedule can use

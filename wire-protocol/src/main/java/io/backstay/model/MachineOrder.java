@@ -1,14 +1,15 @@
 package io.backstay.model;
 
-import io.soabase.recordbuilder.core.RecordBuilder;
-import java.time.Instant;
-import java.util.Optional;
-import java.time.Duration;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
+
 /**
- * What a storage server is asked to make of a virtual machine's backup (rules V12, V13 and V17). The
- * definition is not part of it: the server reads that from an archive. A {@link Grant} covers
+ * What a storage server is asked to make of a virtual machine's backup (rules V12, V13 and V17).
+ * The definition is not part of it: the server reads that from an archive. A {@link Grant} covers
  * exactly one order.
  *
  * @param volume the volume of the VM's definition

@@ -1,12 +1,13 @@
 package io.backstay.model;
 
-import java.util.TreeMap;
-import java.util.Optional;
-import java.util.stream.Stream;
-import java.util.List;
-import java.util.SortedMap;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
 /**
  * The volumes of one virtual machine: {@code PREFIX-definition}, {@code PREFIX-vda} and so on. The
  * prefix is derived from the VM's name when it is added, and is kept if the VM is renamed, defined

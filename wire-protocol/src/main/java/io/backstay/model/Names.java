@@ -22,7 +22,8 @@ public final class Names {
   public static final String MACHINE = "vm:";
 
   /** The endings of a VM's volumes: its definition, or one of libvirt's names for disks. */
-  private static final String TARGETS = "-(?:definition|(?:[vsh]d|xvd|ubd)[a-z]{1,3}|nvme\\d+n\\d+)";
+  private static final String TARGETS =
+      "-(?:definition|(?:[vsh]d|xvd|ubd)[a-z]{1,3}|nvme\\d+n\\d+)";
 
   private static final String ASIDE = "~";
 
@@ -96,7 +97,9 @@ public final class Names {
         .splitAsStream(wanted)
         .map(String::strip)
         .filter(name -> !name.isEmpty() && !name.contains("*") && !volumes.contains(name))
-        .filter(name -> !name.startsWith(MACHINE) || volumes.stream().noneMatch(matching(name).asMatchPredicate()))
+        .filter(name ->
+            !name.startsWith(MACHINE)
+                || volumes.stream().noneMatch(matching(name).asMatchPredicate()))
         .distinct()
         .toList();
   }

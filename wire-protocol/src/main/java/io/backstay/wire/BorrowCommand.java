@@ -1,9 +1,10 @@
 package io.backstay.wire;
 
 import io.backstay.model.Signed;
+
 /**
- * Storage server to archive: read the points of a virtual machine that is being restored (rule V13).
- * The data travels over the group's own TLS connections, so archives need no NBD port.
+ * Storage server to archive: read the points of a virtual machine that is being restored (rule
+ * V13). The data travels over the group's own TLS connections, so archives need no NBD port.
  */
 public sealed interface BorrowCommand extends Command.ForBorrowers {
   /** The most bytes that one command reads. */
@@ -33,8 +34,7 @@ public sealed interface BorrowCommand extends Command.ForBorrowers {
   }
 
   /** Answered by the {@link Reply.BorrowedExtent} that begins at the offset. */
-  record MapBorrowed(Signed access, String volume, long gid, long offset)
-      implements BorrowCommand {
+  record MapBorrowed(Signed access, String volume, long gid, long offset) implements BorrowCommand {
     public MapBorrowed {
       if (offset < 0) throw new IllegalArgumentException("the offset is negative: " + offset);
     }

@@ -23,7 +23,8 @@ public final class LongMessages {
       case Command.ListVolumes list -> list.volume().isEmpty();
       case Command.ReadCatalog _,
           Command.ReadCopy _,
-          Command.ListPasses _, MachineCommand.ListMachines _,
+          Command.ListPasses _,
+          MachineCommand.ListMachines _,
           Command.ListOpenRuns _,
           Command.OutlinePoints _,
           Command.ForConsole _,

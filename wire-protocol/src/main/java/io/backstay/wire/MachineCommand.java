@@ -2,8 +2,9 @@ package io.backstay.wire;
 
 import io.backstay.model.MachineOrder;
 import io.backstay.model.Signed;
-import java.util.Optional;
 import java.util.List;
+import java.util.Optional;
+
 /** Commands that concern the virtual machines on a storage server's host. All are idempotent. */
 public sealed interface MachineCommand extends Command.ForMachines {
   /**

@@ -1,9 +1,10 @@
 package io.backstay.wire;
 
-import java.util.Optional;
-import java.util.List;
 import io.backstay.model.VmDisk;
 import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
 /**
  * A virtual machine, as the storage server on its host sees it.
  *
@@ -22,7 +23,8 @@ public record MachineFacts(
     String prefix,
     List<String> archives,
     List<Disk> disks,
-    List<String> accessories, List<Omission> omissions,
+    List<String> accessories,
+    List<Omission> omissions,
     Optional<ScratchShortage> scratch,
     Optional<Rehearsal> rehearsal) {
 

@@ -1,8 +1,9 @@
 package io.backstay.wire;
 
-import java.util.List;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
+
 /**
  * What a storage server will do for a {@link io.backstay.model.MachineOrder}.
  *
@@ -10,8 +11,9 @@ import java.util.Optional;
  * @param uuid its UUID
  * @param time the moment that is restored
  * @param former if the VM exists on this host: the file that gets its present definition
- * @param hostResources host devices, paths and QEMU arguments that the definition uses, and that the
- *     VM does not have on this host now. They give a guest power over its host, so they need approval
+ * @param hostResources host devices, paths and QEMU arguments that the definition uses, and that
+ *     the VM does not have on this host now. They give a guest power over its host, so they need
+ *     approval
  * @param warnings how the restored VM differs from the original, for people
  */
 public record MachinePreview(
@@ -26,11 +28,16 @@ public record MachinePreview(
   /**
    * @param copies the archives that have the moment, in order of preference
    * @param path the new disk
-   * @param staging the file that an archive writes; it is renamed to {@code path} when all disks are
-   *     complete
+   * @param staging the file that an archive writes; it is renamed to {@code path} when all disks
+   *     are complete
    */
   public record Disk(
-      String target, String volume, long sizeBytes, List<Copy> copies, String path, String staging) {}
+      String target,
+      String volume,
+      long sizeBytes,
+      List<Copy> copies,
+      String path,
+      String staging) {}
 
   /** A point at an archive. */
   public record Copy(String archive, long gid) {}

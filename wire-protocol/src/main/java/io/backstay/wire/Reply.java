@@ -45,8 +45,32 @@ public sealed interface Reply {
    * @param hasLibvirt whether libvirt's client is installed
    */
   record Machines(
-      List<MachineFacts> machines, List<String> detached, Optional<String> trouble, boolean hasLibvirt)
+      List<MachineFacts> machines,
+      List<String> detached,
+      Optional<String> trouble,
+      boolean hasLibvirt,
+      List<Launched> launched)
       implements Reply {
+
+    /**
+     * A restore or rehearsal that has begun to define or run its VM.
+     *
+     * @param volume the volume of the VM's definition
+     * @param bytesTotal 0 if no data is being copied
+     */
+    public record Launched(
+        String volume,
+        String vm,
+        boolean rehearsal,
+        Instant since,
+        long bytesTotal,
+        MachineProgress progress) {}
+
+    /** For a host whose VMs are unknown. */
+    public static Machines unknown(String trouble, boolean hasLibvirt, List<Launched> launched) {
+      return new Machines(List.of(), List.of(), Optional.of(trouble), hasLibvirt, launched);
+    }
+
     public Optional<MachineFacts> find(String uuid) {
       return machines.stream().filter(machine -> machine.uuid().equals(uuid)).findFirst();
     }

@@ -1,15 +1,15 @@
 package io.backstay.wire;
 
-import java.util.List;
-import java.util.TreeMap;
-import java.util.ArrayList;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
-import java.time.Duration;
-import java.util.Collection;
-import io.backstay.seam.Time;
 import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Sends commands to the group's servers by name, for workflows and the command line. The

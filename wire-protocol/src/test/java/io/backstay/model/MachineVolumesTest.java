@@ -1,16 +1,20 @@
 package io.backstay.model;
 
-import java.util.Optional;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
 /** Rule V14. */
 class MachineVolumesTest {
   @Test
   void aMachineIsSelectedWithItsFutureDisksAndNothingElse() {
-    assertThat(List.of("web-vda", "web-sdab", "web-definition")).allMatch(Names.matching("vm:web").asMatchPredicate());
-    assertThat(List.of("web", "web-2-vda", "web-data", "website-vda")).noneMatch(Names.matching("vm:web").asMatchPredicate());
+    assertThat(List.of("web-vda", "web-sdab", "web-definition"))
+        .allMatch(Names.matching("vm:web").asMatchPredicate());
+    assertThat(List.of("web", "web-2-vda", "web-data", "website-vda"))
+        .noneMatch(Names.matching("vm:web").asMatchPredicate());
     assertThat("web-2-vda").matches(Names.matching("vol0, vm:*"));
     assertThat(Names.missing("vm:web,vm:wbe", List.of("web-vda"))).containsExactly("vm:wbe");
   }
@@ -19,7 +23,8 @@ class MachineVolumesTest {
   void anyNameGivesValidVolumeNames() {
     for (String name : List.of("db.1", "\u00fc", "-", "x".repeat(200)))
       for (String prefix : MachineVolumes.prefixesFor(name, "be1293b6-bb1d-4feb-912d-2115ec49db1e"))
-        assertThat(MachineVolumes.prefixOf(Names.requireNew("volume", prefix + "-definition"))).isEqualTo(prefix);
+        assertThat(MachineVolumes.prefixOf(Names.requireNew("volume", prefix + "-definition")))
+            .isEqualTo(prefix);
   }
 
   @Test
@@ -27,7 +32,9 @@ class MachineVolumesTest {
     var access = new MachineAccess("g", "vm:web", Optional.of("s1"));
     access.require("s1", "web-vdb", "s0");
 
-    assertThatThrownBy(() -> access.require("s0", "web-vdb", "s0")).isInstanceOf(RefusedException.class);
-    assertThatThrownBy(() -> access.require("s1", "db-vda", "s0")).isInstanceOf(RefusedException.class);
+    assertThatThrownBy(() -> access.require("s0", "web-vdb", "s0"))
+        .isInstanceOf(RefusedException.class);
+    assertThatThrownBy(() -> access.require("s1", "db-vda", "s0"))
+        .isInstanceOf(RefusedException.class);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.diagnosis;
 
-import io.backstay.model.MachineVolumes;
 import io.backstay.model.LogPlan;
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.Lateness;

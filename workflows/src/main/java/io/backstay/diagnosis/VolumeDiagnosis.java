@@ -293,6 +293,7 @@ public final class VolumeDiagnosis {
                       .formatted(record.volume())));
       case EXPORT_FAILS ->
           told(Kind.EXPORT_FAILS, server, trouble, Remedy.byHand("close the export"));
+      case DETACHED -> Optional.empty();
       // These are already reported as conditions of the copies.
       case RESTORING,
           RESTORE_UNFINISHED,

@@ -1,12 +1,6 @@
 package io.backstay.planning;
 
-import io.backstay.policy.MachineChanges;
-import io.backstay.workflow.MachineRuns;
 import com.fasterxml.jackson.core.type.TypeReference;
-import io.backstay.model.VmDisk;
-import java.util.function.Predicate;
-import io.backstay.policy.MachinePlan;
-import io.backstay.wire.MachineCommand;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.activity.ServerCalls;
 import io.backstay.model.Names;
@@ -17,6 +11,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.RestoreInPlace;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeKind;
 import io.backstay.planning.PointLookup.IfUnreachable;
 import io.backstay.policy.AddVolumePlan;
@@ -28,6 +23,8 @@ import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
 import io.backstay.policy.HealPlan;
+import io.backstay.policy.MachineChanges;
+import io.backstay.policy.MachinePlan;
 import io.backstay.policy.NewCopiesPlan;
 import io.backstay.policy.NewCopyPlan;
 import io.backstay.policy.Plan;
@@ -51,6 +48,7 @@ import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.ChangePrimary;
@@ -62,6 +60,7 @@ import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
+import io.backstay.workflow.MachineRuns;
 import io.backstay.workflow.NewCopies;
 import io.backstay.workflow.NewCopy;
 import io.backstay.workflow.Place;
@@ -96,6 +95,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -109,7 +109,8 @@ public final class Planner implements PlanActivities {
       Set.of(FullBackup.class.getSimpleName(), HashBackup.class.getSimpleName());
 
   /** The runs that leave out detached disks and excluded VMs. */
-  private static final Set<String> READING_MACHINES = Set.of("FullBackup", "HashBackup", "MachineDrill", "VerifySource");
+  private static final Set<String> READING_MACHINES =
+      Set.of("FullBackup", "HashBackup", "MachineDrill", "VerifySource");
 
   private final ServerCalls calls;
   private final ServersAsked asked;
@@ -169,7 +170,12 @@ public final class Planner implements PlanActivities {
           input.run().equals(HashBackup.class.getSimpleName()) ? withoutPoint(view) : Set.of();
       MachineChanges machines = machines(view, input);
       List<ForEachPlan.Each> changes =
-          machines.next(Names.matching(input.volumes()).asMatchPredicate().and(_ -> BACKUPS.contains(input.run()))).stream()
+          machines
+              .next(
+                  Names.matching(input.volumes())
+                      .asMatchPredicate()
+                      .and(_ -> BACKUPS.contains(input.run())))
+              .stream()
               .map(change -> asChild(MachineRuns.of(change)))
               .toList();
       Set<String> volumes = new TreeSet<>();
@@ -180,7 +186,9 @@ public final class Planner implements PlanActivities {
       }
       if (BACKUPS.contains(input.run())) volumes = machines.withDisks(volumes);
       List<String> detached =
-          READING_MACHINES.contains(input.run()) ? volumes.stream().filter(machines.detached()::contains).toList() : List.of();
+          READING_MACHINES.contains(input.run())
+              ? volumes.stream().filter(machines.detached()::contains).toList()
+              : List.of();
       detached.forEach(volumes::remove);
       for (String volume : volumes) {
         Map<String, Object> fields = input.fields(volume);
@@ -206,7 +214,9 @@ public final class Planner implements PlanActivities {
           input.volumes(),
           input.run(),
           runs,
-          Names.missing(input.volumes(), view.volumes().keySet()), changes, detached);
+          Names.missing(input.volumes(), view.volumes().keySet()),
+          changes,
+          detached);
     });
   }
 
@@ -216,17 +226,26 @@ public final class Planner implements PlanActivities {
     boolean concernsMachines =
         input.volumes().contains(Names.MACHINE)
             || view.volumes().values().stream()
-                .anyMatch(one -> VmDisk.at(one.device()).isPresent() && isSelected.test(one.volume()));
-    if (!concernsMachines || !READING_MACHINES.contains(input.run())) return new MachineChanges(view, Map.of());
+                .anyMatch(
+                    one -> VmDisk.at(one.device()).isPresent() && isSelected.test(one.volume()));
+    if (!concernsMachines || !READING_MACHINES.contains(input.run()))
+      return new MachineChanges(view, Map.of());
     List<String> storages = view.servers(Role.STORAGE).stream().map(ServerRecord::name).toList();
     return new MachineChanges(
-        view, calls.askThoseThere(storages, new MachineCommand.ListMachines(true), Reply.Machines.class));
+        view,
+        calls.askThoseThere(storages, new MachineCommand.ListMachines(true), Reply.Machines.class));
   }
 
   private static ForEachPlan.Each asChild(RunInput<?> input) {
     Map<String, Object> fields = Cbor.json().convertValue(input, new TypeReference<>() {});
     return new ForEachPlan.Each(
-        input.volume(), input.workflowId(), input.summary(), fields, input.workflowType(), null, null);
+        input.volume(),
+        input.workflowId(),
+        input.summary(),
+        fields,
+        input.workflowType(),
+        null,
+        null);
   }
 
   private List<String> selected(CatalogView view, ForEachVolume.Input input)
@@ -538,7 +557,13 @@ public final class Planner implements PlanActivities {
           .forEach((server, answer) -> answer.ifPresent(known -> facts.put(server, known)));
     }
     Reply.DeviceFound found = asked.device(storage, place.path(), Optional.of(volume));
-    return SetVolumePlan.chooseDevice(head(), record, storage, found, facts, SetVolumePlan.newPrimary(view, record, storage, facts));
+    return SetVolumePlan.chooseDevice(
+        head(),
+        record,
+        storage,
+        found,
+        facts,
+        SetVolumePlan.newPrimary(view, record, storage, facts));
   }
 
   private Optional<DeviceFacts> givenDevice(ProtectionRecord record) {

@@ -1,6 +1,5 @@
 package io.backstay.policy;
 
-import io.backstay.wire.ReportedProblem;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.Names;
 import io.backstay.model.OperationReport;
@@ -8,6 +7,7 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalTime;
@@ -117,11 +117,14 @@ public record Lateness(
    * schedules do not count.
    */
   public List<Late> of(ProtectionRecord record, Facts facts, Instant now) {
-    if (facts.at(record.storage()).flatMap(one -> one.trouble(ReportedProblem.Kind.DETACHED)).isPresent())
-      return List.of();
+    if (facts
+        .at(record.storage())
+        .flatMap(one -> one.trouble(ReportedProblem.Kind.DETACHED))
+        .isPresent()) return List.of();
     List<Late> late = new ArrayList<>();
     for (ScheduleRecord schedule : schedules) {
-      if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record)) continue;
+      if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record))
+        continue;
       String archive = archive(schedule, record);
       Optional<Reply.VolumeFacts> volumeFacts = facts.at(archive);
       boolean isReplica = schedule.run().equals("Replicate");

@@ -1,21 +1,22 @@
 package io.backstay.policy;
 
-import java.util.function.Predicate;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VmDisk;
 import io.backstay.wire.CatalogView;
-import java.util.List;
-import io.backstay.wire.Reply;
-import java.util.Map;
-import java.util.Set;
 import io.backstay.wire.MachineFacts;
-import java.util.Optional;
-import java.util.TreeSet;
+import io.backstay.wire.Reply;
 import java.util.Collection;
 import java.util.LinkedHashMap;
-import java.util.TreeMap;
-import io.backstay.model.ServerRecord;
-import io.backstay.model.MachineVolumes;
-import io.backstay.model.VmDisk;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+
 /**
  * The changes that make a group's volumes follow its virtual machines (rule V14).
  *
@@ -32,8 +33,8 @@ public record MachineChanges(CatalogView view, Map<String, Reply.Machines> heard
       String volume, boolean isNew, ServerRecord storage, VmDisk disk, List<String> archives) {}
 
   /**
-   * The next changes for the selected VMs. A VM's definition changes first, and its disks in a second
-   * round, because they get the archives that were chosen for the definition.
+   * The next changes for the selected VMs. A VM's definition changes first, and its disks in a
+   * second round, because they get the archives that were chosen for the definition.
    *
    * @param isSelected tests the volume of a VM's definition
    */
@@ -57,7 +58,8 @@ public record MachineChanges(CatalogView view, Map<String, Reply.Machines> heard
   private List<Change> of(ServerRecord storage, MachineFacts machine, MachineVolumes volumes) {
     VmDisk definition = new VmDisk(machine.uuid(), VmDisk.DEFINITION);
     String volume = MachineVolumes.volume(machine.prefix(), VmDisk.DEFINITION);
-    if (volumes == null) return List.of(new Change(volume, true, storage, definition, machine.archives()));
+    if (volumes == null)
+      return List.of(new Change(volume, true, storage, definition, machine.archives()));
     if (!volumes.reads(storage.name(), definition))
       return mayTakeOver(storage, machine, volumes)
           ? List.of(new Change(volume, false, storage, definition, List.of()))
@@ -100,8 +102,8 @@ public record MachineChanges(CatalogView view, Map<String, Reply.Machines> heard
     Set<String> detached = new TreeSet<>();
     heard.forEach((storage, listed) -> {
       for (String volume : listed.detached())
-        if (view.volumes().containsKey(volume) && view.volumes().get(volume).storage().equals(storage))
-          detached.add(volume);
+        if (view.volumes().containsKey(volume)
+            && view.volumes().get(volume).storage().equals(storage)) detached.add(volume);
     });
     for (MachineVolumes machine : MachineVolumes.in(view.volumes().values()).values())
       machine

@@ -1,15 +1,16 @@
 package io.backstay.policy;
 
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
-import io.backstay.model.MachineVolumes;
-import io.backstay.model.Role;
-import io.backstay.model.RefusedException;
-import java.util.List;
 import io.backstay.wire.CatalogView;
+import java.util.List;
 import java.util.stream.Stream;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Refusal;
+
 /**
  * Where a virtual machine is restored or rehearsed (rule V13). The storage server chooses the
  * moment, because only it reads the definition.
@@ -28,7 +29,8 @@ public record MachinePlan(
    */
   public static MachinePlan choose(Head head, CatalogView view, String volume, String storage)
       throws RefusedException {
-    MachineVolumes machine = MachineVolumes.in(view.volumes().values()).get(MachineVolumes.prefixOf(volume));
+    MachineVolumes machine =
+        MachineVolumes.in(view.volumes().values()).get(MachineVolumes.prefixOf(volume));
     if (machine == null || !machine.definition().volume().equals(volume))
       throw new RefusedException(
           Refusal.of(RefusalCode.UNKNOWN_VOLUME, volume + " is not the definition of a VM")

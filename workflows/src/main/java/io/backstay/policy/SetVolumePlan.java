@@ -1,8 +1,5 @@
 package io.backstay.policy;
 
-import java.util.Comparator;
-import java.time.Instant;
-import java.util.ArrayList;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -13,6 +10,9 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -123,7 +123,10 @@ public record SetVolumePlan(
       Head head,
       ProtectionRecord record,
       String storage,
-      Reply.DeviceFound found, Map<String, Reply.VolumeFacts> facts, Optional<String> newPrimary) throws RefusedException {
+      Reply.DeviceFound found,
+      Map<String, Reply.VolumeFacts> facts,
+      Optional<String> newPrimary)
+      throws RefusedException {
     String path = found.facts().path();
     String attempted = "use %s for %s".formatted(path, record.volume());
     Optional<Reply.VolumeFacts> source = Optional.ofNullable(facts.get(storage));
@@ -186,16 +189,23 @@ public record SetVolumePlan(
    * that the other one replaces. No point is deleted.
    */
   public static Optional<String> newPrimary(
-      CatalogView view, ProtectionRecord record, String storage, Map<String, Reply.VolumeFacts> facts) {
+      CatalogView view,
+      ProtectionRecord record,
+      String storage,
+      Map<String, Reply.VolumeFacts> facts) {
     boolean isLost =
         record.source().machine().isPresent()
             && !storage.equals(record.storage())
             && !facts.containsKey(record.storage())
             && !facts.containsKey(record.primary())
-            && view.server(record.primary()).map(ServerRecord::node).equals(view.server(record.storage()).map(ServerRecord::node));
+            && view.server(record.primary())
+                .map(ServerRecord::node)
+                .equals(view.server(record.storage()).map(ServerRecord::node));
     return record.copies().stream()
         .filter(archive -> isLost && facts.containsKey(archive))
-        .max(Comparator.comparing(archive -> Lateness.upToDateAt(facts.get(archive)).orElse(Instant.MIN)));
+        .max(
+            Comparator.comparing(
+                archive -> Lateness.upToDateAt(facts.get(archive)).orElse(Instant.MIN)));
   }
 
   private static boolean isSameDevice(ProtectionRecord record, Reply.DeviceFound found) {

@@ -1,9 +1,9 @@
 package io.backstay.worker;
 
-import io.backstay.activity.MachineCalls;
 import io.backstay.activity.Comparisons;
 import io.backstay.activity.DqliteRecoveries;
 import io.backstay.activity.Holders;
+import io.backstay.activity.MachineCalls;
 import io.backstay.activity.OperationCalls;
 import io.backstay.activity.PointCalls;
 import io.backstay.activity.Reservations;
@@ -51,7 +51,8 @@ final class Registration {
         new OperationCalls(calls, time, new StallAlarms(metrics, time), holders),
         new PointCalls(calls, time),
         new Comparisons(calls, time),
-        new DqliteRecoveries(calls, time), new MachineCalls(calls),
+        new DqliteRecoveries(calls, time),
+        new MachineCalls(calls),
         new Planner(calls, searchable, time),
         new Rounds(time));
   }

@@ -1,7 +1,7 @@
 package io.backstay.workflow;
 
-import io.backstay.model.MachineVolumes;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
@@ -41,7 +41,9 @@ public interface ForEachVolume extends Run {
         Set.of(
             "ChangePrimary",
             "FullBackup",
-            "HashBackup", "MachineDrill", "Recover",
+            "HashBackup",
+            "MachineDrill",
+            "Recover",
             "Replicate",
             "RestoreDrill",
             "Retain",

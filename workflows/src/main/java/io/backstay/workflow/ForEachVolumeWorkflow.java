@@ -1,7 +1,5 @@
 package io.backstay.workflow;
 
-import java.util.HashSet;
-import java.util.Set;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.OperationKind;
 import io.backstay.policy.ForEachPlan;
@@ -19,10 +17,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -103,7 +103,8 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
     }
     // Another round may have made the same change in the meantime.
     for (Each left : plan.changes())
-      runs.fail(left.volume(), changes.failed().getOrDefault(left.volume(), "the next backup adds it"));
+      runs.fail(
+          left.volume(), changes.failed().getOrDefault(left.volume(), "the next backup adds it"));
     runs.nothingToDo().addAll(plan.detached());
     plan.changes().forEach(left -> runs.nothingToDo().remove(left.volume()));
   }

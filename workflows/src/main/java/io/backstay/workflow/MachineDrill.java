@@ -1,20 +1,21 @@
 package io.backstay.workflow;
 
-import java.util.Optional;
-import io.temporal.workflow.WorkflowMethod;
-import io.backstay.wire.MachineFacts;
-import java.time.Instant;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.Names;
-import io.backstay.wire.MachinePreview;
-import io.backstay.model.Refusal;
-import io.temporal.workflow.WorkflowInterface;
 import io.backstay.activity.RefusalFailure;
-import io.backstay.model.OperationKind;
-import io.backstay.model.MachineVolumes;
-import java.util.List;
-import io.backstay.policy.MachinePlan;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.policy.MachinePlan;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.MachinePreview;
+import io.temporal.workflow.WorkflowInterface;
+import io.temporal.workflow.WorkflowMethod;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
 /**
  * Rehearses the restore of a virtual machine (rule V17): boots a copy without a network from the
  * newest moment, waits for its guest agent, and removes the copy. Completes only if the agent
@@ -86,7 +87,8 @@ public interface MachineDrill extends Run {
               .patience(Optional.ofNullable(input.timeout()).map(Span::parse))
               .build();
       MachineSteps machine = new MachineSteps(steps, plan);
-      Result result = machine.prepared(order, input.grant(), preview -> boot(machine, order.prefix(), preview));
+      Result result =
+          machine.prepared(order, input.grant(), preview -> boot(machine, order.prefix(), preview));
       steps.notes().over();
       return result;
     }
@@ -97,9 +99,14 @@ public interface MachineDrill extends Run {
           machine
               .launch(preview.vm(), "waiting for the guest to boot on " + host, 0)
               .rehearsal()
-              .orElseThrow(() -> RefusalFailure.of(Refusal.of(RefusalCode.CANCELLED, "the drill was cancelled")));
+              .orElseThrow(() ->
+                  RefusalFailure.of(Refusal.of(RefusalCode.CANCELLED, "the drill was cancelled")));
       String attempted = "boot %s as of %s".formatted(vm, preview.time());
-      String screen = outcome.screenshot().map(file -> "; its screen is in %s:%s".formatted(host, file)).orElse("");
+      String screen =
+          outcome
+              .screenshot()
+              .map(file -> "; its screen is in %s:%s".formatted(host, file))
+              .orElse("");
       return switch (outcome.outcome()) {
         case BOOTED -> new Result(vm, host, preview.time(), outcome.seconds(), preview.warnings());
         case UNCONFIRMED ->
@@ -107,13 +114,17 @@ public interface MachineDrill extends Run {
                 Refusal.of(RefusalCode.NOT_CONFIRMED, "started, not confirmed")
                     .attempted(attempted)
                     .found("the VM has no guest agent" + screen)
-                    .next("look at the screenshot. For automatic checks, give the VM an agent channel and install qemu-guest-agent"));
+                    .next(
+                        "look at the screenshot. For automatic checks, give the VM an agent channel and install qemu-guest-agent"));
         case FAILED ->
             throw RefusalFailure.of(
                 Refusal.of(RefusalCode.VERIFICATION_FAILED, "the guest did not boot")
                     .attempted(attempted)
-                    .found("its agent had not answered after %d s%s".formatted(Math.round(outcome.seconds()), screen))
-                    .next("look at the screenshot, and check that the original boots and runs qemu-guest-agent; a slow guest needs a longer --timeout"));
+                    .found(
+                        "its agent had not answered after %d s%s"
+                            .formatted(Math.round(outcome.seconds()), screen))
+                    .next(
+                        "look at the screenshot, and check that the original boots and runs qemu-guest-agent; a slow guest needs a longer --timeout"));
       };
     }
   }

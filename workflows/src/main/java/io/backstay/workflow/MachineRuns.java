@@ -1,10 +1,11 @@
 package io.backstay.workflow;
 
-import io.backstay.policy.MachineChanges;
 import io.backstay.model.PathPermission;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeKind;
+import io.backstay.policy.MachineChanges;
 import java.util.List;
+
 /** The runs that carry out a {@link MachineChanges.Change}. */
 public final class MachineRuns {
   private MachineRuns() {}
@@ -13,8 +14,25 @@ public final class MachineRuns {
     if (!change.isNew()) return move(change.volume(), change.storage().node(), change.disk());
     List<String> archives = change.archives().isEmpty() ? null : change.archives();
     return new AddVolume.Input(
-        change.volume(), VolumeKind.PLAIN, change.disk().path(), change.storage().name(), null, null, null, null,
-        null, null, archives, null, null, null, null, null, null, null, null);
+        change.volume(),
+        VolumeKind.PLAIN,
+        change.disk().path(),
+        change.storage().name(),
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        archives,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null);
   }
 
   /** Makes the volume read this disk on this host, and keep its points. */

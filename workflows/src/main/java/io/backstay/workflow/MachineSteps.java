@@ -1,17 +1,18 @@
 package io.backstay.workflow;
 
-import io.temporal.workflow.Workflow;
-import io.backstay.model.RefusalCode;
-import io.temporal.failure.TemporalFailure;
-import java.util.function.Function;
-import io.backstay.wire.MachinePreview;
-import io.backstay.model.Signed;
-import io.backstay.model.Refusal;
-import io.backstay.policy.MachinePlan;
-import io.backstay.wire.Reply;
 import io.backstay.activity.RefusalFailure;
-import java.time.Duration;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Signed;
+import io.backstay.policy.MachinePlan;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import io.temporal.failure.TemporalFailure;
+import io.temporal.workflow.Workflow;
+import java.time.Duration;
+import java.util.function.Function;
+
 /**
  * The steps that the restore and the rehearsal of a virtual machine share. For workflow code only.
  */
@@ -21,13 +22,17 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
   /** The pause between polls is this part of the time so far, so the history stays short. */
   private static final int POLL_PART = 20;
 
-  /** Prepares the order and does the work. If the work fails, the server deletes what it prepared. */
+  /**
+   * Prepares the order and does the work. If the work fails, the server deletes what it prepared.
+   */
   <R> R prepared(MachineOrder order, String access, Function<MachinePreview, R> work) {
     Signed signed =
         Grants.decode(access)
             .orElseThrow(() ->
                 RefusalFailure.of(
-                    Refusal.of(RefusalCode.GRANT_REQUIRED, "reading a VM's backup requires an operator's signature")
+                    Refusal.of(
+                            RefusalCode.GRANT_REQUIRED,
+                            "reading a VM's backup requires an operator's signature")
                         .next("use the backstay command, which signs the permission")));
     String doing = "choosing the moment and checking " + plan.host();
     try {
@@ -39,8 +44,8 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
     } catch (TemporalFailure e) {
       String cleaning = "cleaning up on " + plan.host();
       steps.notes().at(cleaning);
-      steps.detached(
-          () -> steps.machine(cleaning, all -> all.abandonMachine(steps.originalRun(), plan.storage())));
+      steps.detached(() ->
+          steps.machine(cleaning, all -> all.abandonMachine(steps.originalRun(), plan.storage())));
       throw e;
     }
   }
@@ -61,8 +66,13 @@ record MachineSteps(RunSteps steps, MachinePlan plan) {
       if (progress.done()) return progress;
       if (progress.started() && totalBytes > 0)
         steps.notes().share(new RunStatus.Share(progress.bytesDone(), 0, totalBytes));
-      steps.notes().at((progress.started() ? started : doing) + progress.waiting().map("; waiting: %s"::formatted).orElse(""));
-      Workflow.sleep(Math.max(POLL_SOONEST.toMillis(), (Workflow.currentTimeMillis() - began) / POLL_PART));
+      steps
+          .notes()
+          .at(
+              (progress.started() ? started : doing)
+                  + progress.waiting().map("; waiting: %s"::formatted).orElse(""));
+      Workflow.sleep(
+          Math.max(POLL_SOONEST.toMillis(), (Workflow.currentTimeMillis() - began) / POLL_PART));
     }
   }
 }

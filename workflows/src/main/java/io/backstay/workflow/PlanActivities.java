@@ -1,6 +1,5 @@
 package io.backstay.workflow;
 
-import io.backstay.policy.MachinePlan;
 import io.backstay.policy.AddVolumePlan;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ChangePrimaryPlan;
@@ -9,6 +8,7 @@ import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
 import io.backstay.policy.HealPlan;
+import io.backstay.policy.MachinePlan;
 import io.backstay.policy.NewCopiesPlan;
 import io.backstay.policy.NewCopyPlan;
 import io.backstay.policy.PointPlan;

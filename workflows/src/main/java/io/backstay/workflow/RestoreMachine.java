@@ -1,14 +1,15 @@
 package io.backstay.workflow;
 
-import org.jspecify.annotations.Nullable;
-import java.time.Instant;
-import io.backstay.model.MachineOrder;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.MachineOrder;
+import io.backstay.model.OperationKind;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
-import io.backstay.model.OperationKind;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /** Restores a virtual machine, with its disks and definition, on any host (rules V12 and V13). */
 @WorkflowInterface
 public interface RestoreMachine extends Run {
@@ -20,7 +21,8 @@ public interface RestoreMachine extends Run {
   record Input(MachineOrder order, String grant) implements RunInput<Result> {
     public Input {
       if (order == null || order.purpose() == MachineOrder.Purpose.REHEARSAL)
-        throw new IllegalArgumentException("'order' must be for the original VM or a copy; use 'backstay vm restore'");
+        throw new IllegalArgumentException(
+            "'order' must be for the original VM or a copy; use 'backstay vm restore'");
       Grants.decode(grant);
     }
 
@@ -42,7 +44,9 @@ public interface RestoreMachine extends Run {
     /** Only one run at a time restores the original, on whichever host. */
     @Override
     public String workflowId() {
-      return "restore-machine/" + order.prefix() + order.name().map(name -> "/" + order.storage() + "/" + name).orElse("");
+      return "restore-machine/"
+          + order.prefix()
+          + order.name().map(name -> "/" + order.storage() + "/" + name).orElse("");
     }
 
     /** Names everything that an approval permits. */

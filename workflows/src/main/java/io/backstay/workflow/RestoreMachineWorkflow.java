@@ -1,32 +1,33 @@
 package io.backstay.workflow;
 
-import io.temporal.failure.ApplicationFailure;
 import io.backstay.activity.OperationActivities;
-import io.backstay.model.MachineOrder;
-import io.backstay.policy.SetVolumePlan;
-import io.temporal.workflow.Async;
-import io.backstay.model.Work;
 import io.backstay.activity.RefusalFailure;
-import io.backstay.policy.VolumeSettings;
+import io.backstay.model.MachineOrder;
 import io.backstay.model.MachineVolumes;
-import io.backstay.model.VmDisk;
-import java.util.ArrayList;
-import java.util.TreeMap;
-import io.backstay.wire.MachinePreview;
-import java.util.Optional;
-import java.util.List;
-import io.backstay.policy.MachinePlan;
-import io.backstay.model.Reservation;
-import io.temporal.workflow.Workflow;
-import java.util.Map;
-import java.util.Set;
 import io.backstay.model.OperationKind;
-import io.backstay.model.WorkResult;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.Reservation;
+import io.backstay.model.VmDisk;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.policy.MachinePlan;
+import io.backstay.policy.SetVolumePlan;
+import io.backstay.policy.VolumeSettings;
+import io.backstay.wire.MachinePreview;
+import io.temporal.failure.ApplicationFailure;
+import io.temporal.workflow.Async;
+import io.temporal.workflow.Workflow;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
 /**
- * Prepares the restore at the storage server, copies the disks unless the VM starts at once, launches
- * the VM, and moves its volumes if it has changed hosts. The points are held meanwhile.
+ * Prepares the restore at the storage server, copies the disks unless the VM starts at once,
+ * launches the VM, and moves its volumes if it has changed hosts. The points are held meanwhile.
  */
 public final class RestoreMachineWorkflow extends StepwiseRun implements RestoreMachine {
   private static final int MOVE_TRIES = 6;
@@ -107,7 +108,9 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
     steps.notes().share(null);
   }
 
-  /** The storage server writes the file even on the archive's host, because it approved the path. */
+  /**
+   * The storage server writes the file even on the archive's host, because it approved the path.
+   */
   private OperationActivities.Order restoreOf(MachinePreview.Disk disk) {
     MachinePreview.Copy from = disk.copies().getFirst();
     var work =
@@ -119,27 +122,34 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
             Work.Overwrite.ONLY_EMPTY,
             0,
             Optional.empty());
-    return steps.orderHolding(disk.volume(), from.archive(), "restore-" + disk.target(), from.gid(), work);
+    return steps.orderHolding(
+        disk.volume(), from.archive(), "restore-" + disk.target(), from.gid(), work);
   }
 
   /** The definition moves first, because it decides where the VM is backed up from. */
   private void moveVolumes(MachinePreview preview) {
     move(preview, VmDisk.DEFINITION);
     ChildRuns.awaitAll(
-        preview.disks().stream().map(disk -> Async.procedure(this::move, preview, disk.target())).toList());
+        preview.disks().stream()
+            .map(disk -> Async.procedure(this::move, preview, disk.target()))
+            .toList());
   }
 
   /** A failure is only a warning: the VM has been restored, and the next backup tries again. */
   private void move(MachinePreview preview, String target) {
     String volume = MachineVolumes.volume(order.prefix(), target);
     if (!plan.elsewhere().contains(volume)) return;
-    SetVolume.Input input = MachineRuns.move(volume, plan.host(), new VmDisk(preview.uuid(), target));
+    SetVolume.Input input =
+        MachineRuns.move(volume, plan.host(), new VmDisk(preview.uuid(), target));
     for (int tries = 1; ; tries++)
       try {
-        SetVolume.Result moved = ChildRun.run(steps.notes(), input.workflowId(), input, SetVolume.Result.class);
+        SetVolume.Result moved =
+            ChildRun.run(steps.notes(), input.workflowId(), input, SetVolume.Result.class);
         for (VolumeSettings.Change change : moved.changes())
           if (change.setting().equals(SetVolumePlan.PRIMARY))
-            warnings.add("%s is now the primary archive of %s, instead of %s".formatted(change.to(), volume, change.from()));
+            warnings.add(
+                "%s is now the primary archive of %s, instead of %s"
+                    .formatted(change.to(), volume, change.from()));
         return;
       } catch (ApplicationFailure e) {
         if (tries == MOVE_TRIES || !RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)) {
@@ -154,10 +164,12 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
 
   /** A scheduled backup may be waiting for the lost host. It could not even be cancelled. */
   private void makeWay(Optional<Reservation> holder) {
-    Optional<String> obsolete = holder.filter(one -> OBSOLETE.contains(one.operation())).map(Reservation::workflowId);
+    Optional<String> obsolete =
+        holder.filter(one -> OBSOLETE.contains(one.operation())).map(Reservation::workflowId);
     if (obsolete.isEmpty()) Workflow.sleep(MOVE_AGAIN_AFTER);
     else
       steps.rounds(
-          "terminate " + obsolete.get(), all -> all.terminate(obsolete.get(), "the VM has moved to " + plan.host()));
+          "terminate " + obsolete.get(),
+          all -> all.terminate(obsolete.get(), "the VM has moved to " + plan.host()));
   }
 }

@@ -99,7 +99,9 @@ final class RunNotes {
 
   RunStatus status() {
     return new RunStatus(
-        kind, order == null ? volume : order.volume(), step,
+        kind,
+        order == null ? volume : order.volume(),
+        step,
         plan,
         order == null ? null : order.server(),
         order == null ? null : order.operation(),

@@ -1,10 +1,10 @@
 package io.backstay.workflow;
 
-import io.backstay.activity.MachineActivities;
 import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
 import io.backstay.activity.DqliteActivities;
+import io.backstay.activity.MachineActivities;
 import io.backstay.activity.OperationActivities;
 import io.backstay.activity.OperationActivities.Order;
 import io.backstay.activity.PointActivities;
@@ -146,7 +146,9 @@ final class RunSteps {
     return orderHolding(input.volume(), archive, step, gid, work);
   }
 
-  /** Like {@link #orderHolding(String, String, long, Work)}, for a run that reads several volumes. */
+  /**
+   * Like {@link #orderHolding(String, String, long, Work)}, for a run that reads several volumes.
+   */
   Order orderHolding(String volume, String archive, String step, long gid, Work work) {
     return new Order(archive, operation(step), volume, 0, work, Optional.of(gid));
   }

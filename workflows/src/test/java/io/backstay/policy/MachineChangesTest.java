@@ -1,30 +1,33 @@
 package io.backstay.policy;
 
-import java.util.stream.Stream;
-import io.backstay.model.Role;
-import io.backstay.wire.CatalogView;
-import io.backstay.model.VolumeKind;
-import io.backstay.model.History;
 import static org.assertj.core.api.Assertions.assertThat;
-import io.backstay.wire.Reply;
-import io.backstay.model.VmDisk;
-import org.junit.jupiter.api.Test;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.model.ServerRecord;
-import io.backstay.wire.MachineFacts;
-import io.backstay.twin.Brief;
+
 import io.backstay.model.CatalogMark;
+import io.backstay.model.History;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VolumeKind;
 import io.backstay.seam.SourceIdentity;
-import java.util.Optional;
-import java.util.List;
+import io.backstay.twin.Brief;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.Reply;
 import java.time.Instant;
-import java.util.TreeMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
 /** Rules V13 and V14. The VM web has the volumes web-definition and web-vda on s0 of host h0. */
 class MachineChangesTest {
   private static final String UUID = "be1293b6-bb1d-4feb-912d-2115ec49db1e";
   private static final String OTHER = "00000000-bb1d-4feb-912d-2115ec49db1e";
-  private static final Reply.Machines EMPTY = new Reply.Machines(List.of(), List.of(), Optional.empty(), true);
+  private static final Reply.Machines EMPTY =
+      new Reply.Machines(List.of(), List.of(), Optional.empty(), true, List.of());
 
   private final Map<String, ProtectionRecord> volumes =
       new TreeMap<>(Map.of("web-definition", record("definition"), "web-vda", record("vda")));
@@ -48,47 +51,83 @@ class MachineChangesTest {
   private CatalogView view() {
     List<ServerRecord> servers =
         Stream.of("s0", "s1", "a0", "a1")
-            .map(name -> new ServerRecord(name, name.startsWith("s") ? Role.STORAGE : Role.ARCHIVE, "h" + name.charAt(1), name + ":1", ""))
+            .map(name ->
+                new ServerRecord(
+                    name,
+                    name.startsWith("s") ? Role.STORAGE : Role.ARCHIVE,
+                    "h" + name.charAt(1),
+                    name + ":1",
+                    ""))
             .toList();
     return Brief.catalogView(
-        new CatalogMark(new History("0000000a", List.of()), 1), "g", Instant.EPOCH, servers, volumes, Map.of(), List.of());
+        new CatalogMark(new History("0000000a", List.of()), 1),
+        "g",
+        Instant.EPOCH,
+        servers,
+        volumes,
+        Map.of(),
+        List.of());
   }
 
   private static Reply.Machines web(String uuid, String... targets) {
     List<MachineFacts.Disk> disks =
-        Stream.of(targets).map(target -> new MachineFacts.Disk(target, Optional.empty(), Optional.empty(), false, Optional.empty())).toList();
+        Stream.of(targets)
+            .map(target ->
+                new MachineFacts.Disk(
+                    target, Optional.empty(), Optional.empty(), false, Optional.empty()))
+            .toList();
     var machine =
-        new MachineFacts("web", uuid, true, MachineFacts.Coverage.INCLUDED, "web", List.of(), disks, List.of(), List.of(), Optional.empty(), Optional.empty());
-    return new Reply.Machines(List.of(machine), List.of(), Optional.empty(), true);
+        new MachineFacts(
+            "web",
+            uuid,
+            true,
+            MachineFacts.Coverage.INCLUDED,
+            "web",
+            List.of(),
+            disks,
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            Optional.empty());
+    return new Reply.Machines(List.of(machine), List.of(), Optional.empty(), true, List.of());
   }
 
   private List<String> changes(Map<String, Reply.Machines> heard) {
     return new MachineChanges(view(), heard)
         .next(_ -> true).stream()
-            .map(one -> "%s %s at %s %s".formatted(one.isNew() ? "add" : "move", one.volume(), one.storage().name(), one.archives()))
+            .map(one ->
+                "%s %s at %s %s"
+                    .formatted(
+                        one.isNew() ? "add" : "move",
+                        one.volume(),
+                        one.storage().name(),
+                        one.archives()))
             .toList();
   }
 
   @Test
   void aNewDiskGetsTheArchivesOfItsMachine() {
     assertThat(changes(Map.of("s0", web(UUID, "vda")))).isEmpty();
-    assertThat(changes(Map.of("s0", web(UUID, "vda", "vdb")))).containsExactly("add web-vdb at s0 [a0]");
+    assertThat(changes(Map.of("s0", web(UUID, "vda", "vdb"))))
+        .containsExactly("add web-vdb at s0 [a0]");
   }
 
   @Test
   void theDefinitionOfAMachineThatWasDefinedAgainMovesFirst() {
-    assertThat(changes(Map.of("s0", web(OTHER, "vda")))).containsExactly("move web-definition at s0 []");
+    assertThat(changes(Map.of("s0", web(OTHER, "vda"))))
+        .containsExactly("move web-definition at s0 []");
   }
 
   @Test
   void aMachineChangesHostsOnlyIfItsFormerHostConfirmsThatItHasLeft() {
     Reply.Machines there = web(UUID, "vda");
-    var blind = new Reply.Machines(List.of(), List.of(), Optional.of("libvirt is down"), true);
+    var blind = Reply.Machines.unknown("libvirt is down", true, List.of());
 
     assertThat(changes(Map.of("s1", there))).isEmpty();
     assertThat(changes(Map.of("s0", blind, "s1", there))).isEmpty();
     assertThat(changes(Map.of("s0", there, "s1", there))).isEmpty();
-    assertThat(changes(Map.of("s0", EMPTY, "s1", there))).containsExactly("move web-definition at s1 []");
+    assertThat(changes(Map.of("s0", EMPTY, "s1", there)))
+        .containsExactly("move web-definition at s1 []");
   }
 
   @Test
@@ -102,11 +141,23 @@ class MachineChangesTest {
   void anotherArchiveTakesOverOnlyIfThePrimaryWasLostWithTheHost() {
     var facts =
         new Reply.VolumeFacts(
-            "web-vda", VolumeKind.PLAIN, 4096, "READY", 1, 1, List.of(), List.of(), Optional.empty(), Optional.empty(), Optional.empty());
+            "web-vda",
+            VolumeKind.PLAIN,
+            4096,
+            "READY",
+            1,
+            1,
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
     ProtectionRecord record = record("vda");
 
     assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", facts))).contains("a1");
-    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", facts, "s0", facts))).isEmpty();
-    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", facts, "a0", facts))).isEmpty();
+    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", facts, "s0", facts)))
+        .isEmpty();
+    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", facts, "a0", facts)))
+        .isEmpty();
   }
 }

@@ -167,7 +167,8 @@ class SetVolumePlanTest {
         record,
         "s0",
         new Reply.DeviceFound(facts, found, Optional.empty()),
-        Map.of("s0", at(2).orElseThrow()), Optional.empty());
+        Map.of("s0", at(2).orElseThrow()),
+        Optional.empty());
   }
 
   private static RefusalCode refusal(VolumeKind kind, SourceIdentity found, long sizeBytes) {

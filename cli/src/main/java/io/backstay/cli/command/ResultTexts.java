@@ -1,7 +1,5 @@
 package io.backstay.cli.command;
 
-import io.backstay.workflow.RestoreMachine;
-import io.backstay.workflow.MachineDrill;
 import static io.backstay.cli.terminal.Quantity.bytes;
 import static io.backstay.cli.terminal.Quantity.seconds;
 import static io.backstay.cli.terminal.Quantity.time;
@@ -26,6 +24,7 @@ import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.Heal;
+import io.backstay.workflow.MachineDrill;
 import io.backstay.workflow.Merge;
 import io.backstay.workflow.NewCopies;
 import io.backstay.workflow.NewCopy;
@@ -35,6 +34,7 @@ import io.backstay.workflow.Replicate;
 import io.backstay.workflow.Resize;
 import io.backstay.workflow.Restore;
 import io.backstay.workflow.RestoreDrill;
+import io.backstay.workflow.RestoreMachine;
 import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.Retain;
 import io.backstay.workflow.SetRetention;
@@ -164,7 +164,12 @@ public final class ResultTexts {
           case RestoreMachine.Result r -> text(r);
           case MachineDrill.Result r ->
               "%s%s as of %s booted on %s: its guest agent answered after %s. The copy was removed."
-                  .formatted(warnings(r.warnings()), r.vm(), time(r.time()), r.host(), seconds(r.seconds()));
+                  .formatted(
+                      warnings(r.warnings()),
+                      r.vm(),
+                      time(r.time()),
+                      r.host(),
+                      seconds(r.seconds()));
           case RestoreSource.Result r -> text(r);
           case Retain.Result r ->
               "%s: %d points removed from %s, %d remaining"
@@ -410,12 +415,18 @@ public final class ResultTexts {
                 ? "%s on %s is a copy as of %s, with its network links down"
                 : "%s on %s was restored to %s, on new disks")
             .formatted(r.vm(), r.host(), time(r.time()))
-        + (r.started() ? "; it was started, and all its data has arrived" : "\nnext, on %s: virsh start %s".formatted(r.host(), r.vm()))
-        + optional("\nthe replaced disks are unchanged; to switch back to them: virsh define %s", r.former());
+        + (r.started()
+            ? "; it was started, and all its data has arrived"
+            : "\nnext, on %s: virsh start %s".formatted(r.host(), r.vm()))
+        + optional(
+            "\nthe replaced disks are unchanged; to switch back to them: virsh define %s",
+            r.former());
   }
 
   private static String warnings(List<String> warnings) {
-    return warnings.stream().map(one -> "warning: " + Quantity.times(one) + "\n").collect(Collectors.joining());
+    return warnings.stream()
+        .map(one -> "warning: " + Quantity.times(one) + "\n")
+        .collect(Collectors.joining());
   }
 
   private static String text(RestoreSource.Result r) {

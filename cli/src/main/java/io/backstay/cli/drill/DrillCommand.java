@@ -88,16 +88,29 @@ public final class DrillCommand extends ShellCommand {
 
   /** The options of 'restore --vm'. */
   static final class Machine {
-    @Option(names = "--vm", required = true, paramLabel = "VM", description = "For 'restore': the virtual machine to boot.")
+    @Option(
+        names = "--vm",
+        required = true,
+        paramLabel = "VM",
+        description = "For 'restore': the virtual machine to boot.")
     private String name;
 
-    @Option(names = "--on", paramLabel = "HOST", description = "Boot the copy on this host. Default: the VM's own.")
+    @Option(
+        names = "--on",
+        paramLabel = "HOST",
+        description = "Boot the copy on this host. Default: the VM's own.")
     private String host;
 
-    @Option(names = "--to", paramLabel = "DIR", description = "Directory on that host for the copy's temporary files.")
+    @Option(
+        names = "--to",
+        paramLabel = "DIR",
+        description = "Directory on that host for the copy's temporary files.")
     private String directory;
 
-    @Option(names = "--timeout", paramLabel = "TIME", description = "How long to wait for the guest. Default: 10m, or 1m without an agent.")
+    @Option(
+        names = "--timeout",
+        paramLabel = "TIME",
+        description = "How long to wait for the guest. Default: 10m, or 1m without an agent.")
     private String timeout;
   }
 
@@ -122,11 +135,22 @@ public final class DrillCommand extends ShellCommand {
     if (kind.equals("report")) return answerReport();
     boolean isRestore = kind.equals("restore");
     if (machine != null && (!isRestore || volume != null || archive != null))
-      throw new ParameterException(spec.commandLine(), "--vm applies only to 'drill restore', without --volume and --archive");
+      throw new ParameterException(
+          spec.commandLine(),
+          "--vm applies only to 'drill restore', without --volume and --archive");
     if (machine != null)
-      return run(shell.client().machines().drill(machine.name, Optional.ofNullable(machine.host), machine.directory, machine.timeout));
+      return run(
+          shell
+              .client()
+              .machines()
+              .drill(
+                  machine.name,
+                  Optional.ofNullable(machine.host),
+                  machine.directory,
+                  machine.timeout));
     if (isRestore && volume == null)
-      throw new ParameterException(spec.commandLine(), "'drill restore' requires --volume NAME or --vm VM");
+      throw new ParameterException(
+          spec.commandLine(), "'drill restore' requires --volume NAME or --vm VM");
     if (!isRestore && (volume != null || archive != null))
       throw new ParameterException(
           spec.commandLine(), "--volume and --archive apply only to 'drill restore'");

@@ -1,9 +1,9 @@
 package io.backstay.cli.point;
 
-import io.backstay.model.Names;
 import io.backstay.cli.command.AtOnce;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.model.Names;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.HashBackup;
@@ -34,7 +34,8 @@ public final class BackupCommands {
     @Parameters(
         paramLabel = "NAME",
         arity = "1..*",
-        description = "Names of volumes. '*' matches any characters; vm:NAME selects a virtual machine.")
+        description =
+            "Names of volumes. '*' matches any characters; vm:NAME selects a virtual machine.")
     List<String> volumes;
 
     @Mixin BackupOptions options;

@@ -1,6 +1,5 @@
 package io.backstay.cli.process;
 
-import io.backstay.host.vm.Hypervisor;
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.KitsOnDisks;
 import io.backstay.archive.PooledArchive;
@@ -23,9 +22,8 @@ import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.MachineFiles;
 import io.backstay.host.group.Version;
-import io.backstay.host.hook.Hooks;
 import io.backstay.host.supervisor.DirectoryLock;
-
+import io.backstay.host.vm.Hypervisor;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -173,11 +171,17 @@ public final class RoleProcess {
     };
   }
 
-  private RoleService storage(ServerProcess process, Directory directory) throws IOException, RefusedException {
-    var self = new Hypervisor.Server(config.name(), Path.of(config.directory()), process.servers(), process.authority());
+  private RoleService storage(ServerProcess process, Directory directory)
+      throws IOException, RefusedException {
+    var self =
+        new Hypervisor.Server(
+            config.name(), Path.of(config.directory()), process.servers(), process.authority());
     Hypervisor machines = new Hypervisor(self, files(), tools(), time);
     return new StorageService(
-        parts(process, directory, machines.devices()), LinuxSharedMemories.ofThisMachine(), door(process), machines);
+        parts(process, directory, machines.devices()),
+        LinuxSharedMemories.ofThisMachine(),
+        door(process),
+        machines);
   }
 
   private RoleService archive(ServerProcess process, RoleParts own)
@@ -223,7 +227,9 @@ public final class RoleProcess {
 
   private Devices files() {
     Devices all = new LinuxDevices(time);
-    return failures.map(injected -> injected.disk(Path.of(config.directory())).over(all)).orElse(all);
+    return failures
+        .map(injected -> injected.disk(Path.of(config.directory())).over(all))
+        .orElse(all);
   }
 
   private RoleParts parts(ServerProcess process, Directory directory, Devices devices)

@@ -54,7 +54,8 @@ final class AddSchedule extends ShellCommand {
       names = "--volumes",
       required = true,
       paramLabel = "NAMES",
-      description = "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
+      description =
+          "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
   private String volumes;
 
   @Option(
@@ -110,7 +111,10 @@ final class AddSchedule extends ShellCommand {
               + " fewer of the other points.")
   private boolean merge;
 
-  @Option(names = "--timeout", paramLabel = "TIME", description = "For drill-vm: how long to wait for each guest's agent. Default: 10m.")
+  @Option(
+      names = "--timeout",
+      paramLabel = "TIME",
+      description = "For drill-vm: how long to wait for each guest's agent. Default: 10m.")
   private String timeout;
 
   @Mixin private AtOnce atOnce;
@@ -143,7 +147,8 @@ final class AddSchedule extends ShellCommand {
       throw new IllegalArgumentException("--merge applies only to replicate");
     if (merge) fields.put("merge", true);
     if (timeout != null) {
-      if (kind != RunKind.DRILL_VM) throw new IllegalArgumentException("--timeout applies only to drill-vm");
+      if (kind != RunKind.DRILL_VM)
+        throw new IllegalArgumentException("--timeout applies only to drill-vm");
       Span.parse(timeout);
       fields.put("timeout", timeout);
     }

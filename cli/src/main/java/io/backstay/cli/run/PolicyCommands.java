@@ -68,7 +68,8 @@ public final class PolicyCommands {
         names = "--volumes",
         required = true,
         paramLabel = "NAMES",
-        description = "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
+        description =
+            "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
     private String volumes;
 
     @Option(

@@ -1,20 +1,20 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.ShellCommand;
-import java.util.Locale;
-import io.backstay.wire.MachineFacts;
-import java.util.List;
-import java.util.Optional;
-import io.backstay.cli.terminal.Table;
-import picocli.CommandLine.Mixin;
-import io.backstay.client.machine.MachineClient;
-import java.util.ArrayList;
-import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.command.Shell;
-import picocli.CommandLine.Parameters;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.terminal.Quantity;
+import io.backstay.cli.terminal.Table;
+import io.backstay.client.machine.MachineClient;
+import io.backstay.wire.MachineFacts;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** {@code vm list | add | exclude | restore}. */
 @Command(
@@ -39,18 +39,27 @@ public final class VmCommands {
 
   /** Selects one VM, or all. */
   static final class Which {
-    @Parameters(arity = "0..1", paramLabel = "VM", description = "Name or UUID of the virtual machine, as shown by 'vm list'.")
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "VM",
+        description = "Name or UUID of the virtual machine, as shown by 'vm list'.")
     private String name;
 
-    @Option(names = "--all", description = "Instead of one VM: the setting for all VMs, including those defined later.")
+    @Option(
+        names = "--all",
+        description = "Instead of one VM: the setting for all VMs, including those defined later.")
     private boolean all;
 
-    @Option(names = "--on", paramLabel = "HOST", description = "Only on this host, or with this storage server. Default: all hosts.")
+    @Option(
+        names = "--on",
+        paramLabel = "HOST",
+        description = "Only on this host, or with this storage server. Default: all hosts.")
     private String host;
 
     /** Empty for all. */
     Optional<String> vm() {
-      if (all == (name != null)) throw new IllegalArgumentException("specify either a virtual machine or --all");
+      if (all == (name != null))
+        throw new IllegalArgumentException("specify either a virtual machine or --all");
       return Optional.ofNullable(name);
     }
 
@@ -61,7 +70,8 @@ public final class VmCommands {
 
   @Command(
       name = "list",
-      description = "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
+      description =
+          "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
       footer = {"  backstay vm list", "  backstay vm list --on h2 -o json"})
   static final class ListMachines extends ShellCommand {
 
@@ -70,7 +80,10 @@ public final class VmCommands {
 
     @Override
     public Integer call() throws Exception {
-      return print(shell.client().machines().list(Optional.ofNullable(host)), ListMachines::text, "list the virtual machines");
+      return print(
+          shell.client().machines().list(Optional.ofNullable(host)),
+          ListMachines::text,
+          "list the virtual machines");
     }
 
     private static String text(List<MachineClient.Listed> machines) {
@@ -79,7 +92,8 @@ public final class VmCommands {
       List<String> notes = new ArrayList<>();
       for (MachineClient.Listed machine : machines) {
         String state = machine.state().name().toLowerCase(Locale.ROOT);
-        if (machine.disks().isEmpty()) table.row(machine.name(), machine.host(), state, null, null, null, null);
+        if (machine.disks().isEmpty())
+          table.row(machine.name(), machine.host(), state, null, null, null, null);
         for (MachineClient.ListedDisk disk : machine.disks()) {
           table.row(
               machine.name(),
@@ -93,7 +107,12 @@ public final class VmCommands {
         }
         for (MachineFacts.Omission omission : machine.omissions())
           notes.add("! %s of %s: %s".formatted(omission.part(), machine.name(), omission.words()));
-        machine.drill().ifPresent(drill -> notes.add("last drill of %s, %s: %s".formatted(machine.name(), Quantity.time(drill.time()), text(drill))));
+        machine
+            .drill()
+            .ifPresent(drill ->
+                notes.add(
+                    "last drill of %s, %s: %s"
+                        .formatted(machine.name(), Quantity.time(drill.time()), text(drill))));
       }
       notes.addFirst(table.toString());
       return String.join("\n", notes);
@@ -111,7 +130,8 @@ public final class VmCommands {
 
   @Command(
       name = "exclude",
-      description = "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
+      description =
+          "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
       footer = {"  backstay vm exclude scratch-vm", "  backstay vm exclude --all --on h2"})
   static final class Exclude extends ShellCommand {
 

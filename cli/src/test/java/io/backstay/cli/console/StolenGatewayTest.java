@@ -47,6 +47,7 @@ class StolenGatewayTest {
           "DescribeWorker",
           "ListVolumes",
           "ListPoints",
+          "ListMachines",
           "SumUpPoints",
           "OutlinePoints",
           "ReadCatalog",

@@ -1,25 +1,27 @@
 package io.backstay.host.vm;
 
-import io.backstay.twin.Extra;
-import org.junit.jupiter.api.TestInstance;
-import java.nio.file.Files;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.BeforeAll;
-import io.backstay.cli.LiveGroup;
-import java.io.IOException;
-import org.junit.jupiter.api.AfterEach;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterAll;
-import io.backstay.model.RefusalCode;
 import static org.assertj.core.api.Assertions.assertThat;
-import java.time.Instant;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.stream.Stream;
-import java.util.ArrayList;
+import io.backstay.cli.LiveGroup;
 import io.backstay.device.Tools;
-import org.junit.jupiter.api.Assumptions;
+import io.backstay.model.RefusalCode;
+import io.backstay.twin.Extra;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
 /**
  * VMs that change, vanish and have more than disks, with a real libvirt (rules V11 to V14 and V17).
  * They have no guest.
@@ -82,32 +84,49 @@ class ChangingMachinesTest {
     assertThat(group.points("later-vda")).hasSize(3);
     host.virsh("undefine", "renamed");
     LiveGroup.await("a finding", () -> group.findings().contains("storage-lost"));
-    assertThat(restore("renamed", "--in-place").at("/disks/vda").asText()).satisfies(file -> assertThat(Path.of(file)).hasSameBinaryContentAs(later));
+    assertThat(restore("renamed", "--in-place").at("/disks/vda").asText())
+        .satisfies(file -> assertThat(Path.of(file)).hasSameBinaryContentAs(later));
     backUp("vm:later");
   }
 
   @Test
   void uefiVariablesTpmAndCdComeBackAfterAllFilesAreLost() throws Exception {
     Assumptions.assumeTrue(Files.exists(FIRMWARE) && tools.has("swtpm"), "ovmf and swtpm");
-    Path variables = Files.copy(FIRMWARE.resolveSibling("OVMF_VARS_4M.fd"), directory.resolve("vars"));
+    Path variables =
+        Files.copy(FIRMWARE.resolveSibling("OVMF_VARS_4M.fd"), directory.resolve("vars"));
     Path seed = image("seed.iso", 6);
     Path installer = Files.write(directory.resolve("installer.iso"), new byte[17 << 20]);
     host.define(
         "uefi",
-        "<loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram>".formatted(FIRMWARE, variables),
-        disk(image("uefi", 7)) + cd(seed, "hda") + cd(installer, "hdb") + "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>");
+        "<loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram>"
+            .formatted(FIRMWARE, variables),
+        disk(image("uefi", 7))
+            + cd(seed, "hda")
+            + cd(installer, "hdb")
+            + "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>");
     host.virsh("start", "uefi", "--paused");
-    Path tpm = host.directory().resolve("libvirt/qemu/swtpm").resolve(host.virsh("domuuid", "uefi")).resolve("tpm2/tpm2-00.permall");
+    Path tpm =
+        host.directory()
+            .resolve("libvirt/qemu/swtpm")
+            .resolve(host.virsh("domuuid", "uefi"))
+            .resolve("tpm2/tpm2-00.permall");
     JsonNode added = group.backstay("vm", "add", "uefi", "--schedule", "1d").fitting("vm-add");
-    List<byte[]> before = List.of(Files.readAllBytes(variables), Files.readAllBytes(tpm), Files.readAllBytes(seed));
-    assertThat(added.path("warnings")).singleElement().asString().contains("installer.iso is not backed up");
+    List<byte[]> before =
+        List.of(Files.readAllBytes(variables), Files.readAllBytes(tpm), Files.readAllBytes(seed));
+    assertThat(added.path("warnings"))
+        .singleElement()
+        .asString()
+        .contains("installer.iso is not backed up");
     remove("uefi");
     for (Path file : List.of(variables, tpm, seed, installer)) Files.deleteIfExists(file);
 
     JsonNode restored = restore("uefi", "--in-place");
 
     Definition definition = new Definition(host.virsh("dumpxml", "uefi"));
-    String nvram = VirtualMachine.elements(VirtualMachine.root(definition.xml()), "nvram").getFirst().getTextContent();
+    String nvram =
+        VirtualMachine.elements(VirtualMachine.root(definition.xml()), "nvram")
+            .getFirst()
+            .getTextContent();
     assertThat(Path.of(nvram)).hasBinaryContent(before.get(0));
     assertThat(tpm).hasBinaryContent(before.get(1));
     assertThat(Path.of(definition.media().get("hda"))).hasBinaryContent(before.get(2));
@@ -127,11 +146,13 @@ class ChangingMachinesTest {
     backUp("vm:needy");
     remove("needy");
     Path to = Files.createDirectory(directory.resolve("to"));
-    List<String> line = new ArrayList<>(List.of("vm", "restore", "needy", "--in-place", "--to", to.toString()));
+    List<String> line =
+        new ArrayList<>(List.of("vm", "restore", "needy", "--in-place", "--to", to.toString()));
 
     assertThat(group.refused(line.toArray(String[]::new))).contains("the bridge nosuch0");
     line.addAll(List.of("--at", first.toString()));
-    assertThat(group.refused(line.toArray(String[]::new))).contains("grant-required", log.toString());
+    assertThat(group.refused(line.toArray(String[]::new)))
+        .contains("grant-required", log.toString());
     assertThat(to).isEmptyDirectory();
 
     restore("needy", "--in-place", "--at", first.toString(), "--yes");
@@ -146,7 +167,8 @@ class ChangingMachinesTest {
     Path to = Files.createDirectory(directory.resolve("empty"));
     Path fails = host.before("start", "echo no memory; exit 1");
 
-    String refusal = group.refused("vm", "restore", "stuck", "--in-place", "--start", "--to", to.toString());
+    String refusal =
+        group.refused("vm", "restore", "stuck", "--in-place", "--start", "--to", to.toString());
     Files.delete(fails);
 
     assertThat(refusal).contains("could not be started", "no memory");
@@ -181,17 +203,25 @@ class ChangingMachinesTest {
     group.refused("backup", "full", "tight-vda");
     assertThat(group.findings()).contains("vm-scratch-short");
 
-    group.backstay("vm", "add", "tight", "--scratch-limit", "100M", "--schedule", "1d").fitting("vm-add");
+    group
+        .backstay("vm", "add", "tight", "--scratch-limit", "100M", "--schedule", "1d")
+        .fitting("vm-add");
     assertThat(group.findings()).doesNotContain("vm-scratch-short");
   }
 
   private String backUp(String volumes) {
-    return group.backstay("backup", "hash", volumes).fitting("backup-several").path("done").toString();
+    return group
+        .backstay("backup", "hash", volumes)
+        .fitting("backup-several")
+        .path("done")
+        .toString();
   }
 
   private JsonNode restore(String... arguments) {
     Stream<String> first = Stream.of("vm", "restore", "--to", directory.toString());
-    return group.backstay(Stream.concat(first, Stream.of(arguments)).toArray(String[]::new)).fitting("vm-restore");
+    return group
+        .backstay(Stream.concat(first, Stream.of(arguments)).toArray(String[]::new))
+        .fitting("vm-restore");
   }
 
   private void remove(String name) throws Exception {
@@ -208,7 +238,8 @@ class ChangingMachinesTest {
   }
 
   private static String cd(Path file, String target) {
-    return "<disk type='file' device='cdrom'><source file='%s'/><target dev='%s'/></disk>".formatted(file, target);
+    return "<disk type='file' device='cdrom'><source file='%s'/><target dev='%s'/></disk>"
+        .formatted(file, target);
   }
 
   private void define(String name, String devices) throws Exception {

@@ -1,26 +1,19 @@
 package io.backstay.host.vm;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.backstay.model.VmDisk;
-import java.util.Optional;
-import java.util.Map;
-import io.backstay.seam.Devices;
-import io.backstay.seam.CannotFreezeException;
-import java.util.Set;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.backstay.wire.Cbor;
-import com.fasterxml.jackson.databind.JsonNode;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.device.LinuxDevices;
+import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.Tools;
-import io.backstay.host.hook.Hooks;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.FrozenDisk.Consistency;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
+import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -28,12 +21,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Rule V7, with QEMU's guest agent in a Linux guest that continuously writes to an ext4 file
@@ -129,8 +127,6 @@ class GuestAgentTest {
         .count();
   }
 
-  
-
   private FrozenDisk freeze() throws IOException {
     return TestMachine.devices(host.path(), directory).freeze(disk, List.of(disk)).orElseThrow();
   }
@@ -208,20 +204,33 @@ class GuestAgentTest {
     "400m,   , true,  the file system"
   })
   void aGuestThatOutrunsItsScratchSpaceNoticesNothing(
-      String space, Long limitMib, boolean isFilled, String reason, @TempDir Path server) throws Exception {
+      String space, Long limitMib, boolean isFilled, String reason, @TempDir Path server)
+      throws Exception {
     Path scratch = Files.createDirectory(server.resolve("scratch"));
     Assumptions.assumeTrue(
-        tools.succeeds("mount", "-t", "tmpfs", "-o", "mode=700,size=" + space, "tmpfs", scratch.toString()), "root");
+        tools.succeeds(
+            "mount", "-t", "tmpfs", "-o", "mode=700,size=" + space, "tmpfs", scratch.toString()),
+        "root");
     try {
       String uuid = host.virsh("domuuid", "linux");
       var choice =
           new MachineSettings.Choice(
-              "linux", true, Set.of(), List.of(), Optional.of(scratch.toString()), Optional.ofNullable(limitMib).map(mib -> mib << 20));
-      new MachineSettings(server.resolve("machines")).update(all -> all.choices().put(uuid, choice));
+              "linux",
+              true,
+              Set.of(),
+              List.of(),
+              Optional.of(scratch.toString()),
+              Optional.ofNullable(limitMib).map(mib -> mib << 20));
+      new MachineSettings(server.resolve("machines"))
+          .update(all -> all.choices().put(uuid, choice));
       String busy = new VmDisk(uuid, "vdb").path();
       Devices devices = TestMachine.devices(host.path(), server);
-      
-      host.virsh("qemu-monitor-command", "linux", "--hmp", "qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"write -P 7 0 256M\"");
+
+      host.virsh(
+          "qemu-monitor-command",
+          "linux",
+          "--hmp",
+          "qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"write -P 7 0 256M\"");
 
       devices.freeze(busy, List.of(busy)).orElseThrow();
       if (isFilled) tools.succeeds("sh", "-c", "cat /dev/zero >" + scratch.resolve("filler"));
@@ -243,7 +252,8 @@ class GuestAgentTest {
 
   /** Runs a BusyBox command, and returns its exit code. Fails if the guest is paused meanwhile. */
   private int inGuest(String command) throws IOException, InterruptedException {
-    JsonNode started = agent("guest-exec", Map.of("path", "/bin/busybox", "arg", command.split(" ")));
+    JsonNode started =
+        agent("guest-exec", Map.of("path", "/bin/busybox", "arg", command.split(" ")));
     for (int look = 0; ; look++) {
       JsonNode status = agent("guest-exec-status", Map.of("pid", started.path("pid").asInt()));
       if (status.path("exited").asBoolean()) return status.path("exitcode").asInt(-1);
@@ -251,9 +261,13 @@ class GuestAgentTest {
     }
   }
 
-  private JsonNode agent(String command, Map<String, ?> arguments) throws IOException, InterruptedException {
-    String request = Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
-    return Cbor.json().readTree(host.virsh("qemu-agent-command", "linux", "--timeout", "60", request)).path("return");
+  private JsonNode agent(String command, Map<String, ?> arguments)
+      throws IOException, InterruptedException {
+    String request =
+        Cbor.json().writeValueAsString(Map.of("execute", command, "arguments", arguments));
+    return Cbor.json()
+        .readTree(host.virsh("qemu-agent-command", "linux", "--timeout", "60", request))
+        .path("return");
   }
 
   /** A server that starts a backup. */
@@ -261,7 +275,8 @@ class GuestAgentTest {
     private Server() {}
 
     public static void main(String[] arguments) throws IOException {
-      TestMachine.devices(arguments[0], Path.of(arguments[1])).freeze(arguments[2], List.of(arguments[2]));
+      TestMachine.devices(arguments[0], Path.of(arguments[1]))
+          .freeze(arguments[2], List.of(arguments[2]));
     }
   }
 }

@@ -1,39 +1,30 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.VmDisk;
-import io.backstay.seam.Devices;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.device.LinuxDevices;
 import io.backstay.device.Tools;
-import io.backstay.host.hook.Hooks;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessTable;
-
 import io.backstay.host.vm.Libvirt.QemuCommand;
-import io.backstay.model.RefusedException;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
-import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
@@ -67,8 +58,8 @@ class RunningDisksTest {
   }
 
   private Devices devices() {
- return TestMachine.devices(machine.path(), machine.directory());
- }
+    return TestMachine.devices(machine.path(), machine.directory());
+  }
 
   private FrozenDisk freeze(int disk) throws IOException {
     return devices.freeze(disks.get(disk), disks).orElseThrow();
@@ -217,8 +208,6 @@ class RunningDisksTest {
     machine.awaitWrites(20);
   }
 
-  
-
   /** The hooks run once for all disks (rule V7). */
   @Test
   void theAdministratorsHooksRunBeforeAndAfterTheMoment() throws Exception {
@@ -239,8 +228,6 @@ class RunningDisksTest {
     devices.forget("web-vdb");
     assertThat(hooks).isEmptyDirectory();
   }
-
-  
 
   @Test
   void leftoversOfAKilledServerAreRemoved() throws Exception {

@@ -113,7 +113,9 @@ class RunningMachineTest {
     // Other users may write here, so the restore must not use this directory for the definition.
     Path ofOthers = Files.createDirectories(copies.resolve(".web-test.definition/of-others"));
     JsonNode copy =
-        group.backstay("vm", "restore", "web", "--as", "web-test", "--to", copies.toString()).fitting("vm-restore");
+        group
+            .backstay("vm", "restore", "web", "--as", "web-test", "--to", copies.toString())
+            .fitting("vm-restore");
     assertThat(Instant.parse(copy.path("time").asText()))
         .isEqualTo(group.points("web-vda").lastKey());
     assertThat(
@@ -159,14 +161,24 @@ class RunningMachineTest {
   private void startsAnotherMachineAtOnce(MachineGroup group, TestMachine machine, Path copies)
       throws Exception {
     Path held = machine.before("blockpull", "exit 1");
-    group.backstay("vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString(), "--detach");
-    LiveGroup.await("the start", () -> machine.isActive("now"));
+    group.backstay(
+        "vm", "restore", "web", "--as", "now", "--start", "--to", copies.toString(), "--detach");
+    LiveGroup.await(
+        "the start",
+        () ->
+            group
+                .backstay("status")
+                .json()
+                .path("operations")
+                .toString()
+                .contains("now is running"));
     for (String server : List.of("s0", "a0", "w0")) group.kill(server);
     assertThat(machine.virsh("domblkerror", "now")).doesNotContain("vd");
     // A guest that is switched off before its data has arrived gets that data all the same.
     machine.virsh("destroy", "now");
     CompletableFuture<LiveGroup.Ran> repeated =
-        CompletableFuture.supplyAsync(() -> group.backstay("run", "wait", "restore-machine/web/s0/now"));
+        CompletableFuture.supplyAsync(
+            () -> group.backstay("run", "wait", "restore-machine/web/s0/now"));
     LiveGroup.await("the paused start", () -> machine.isActive("now"));
     Files.delete(held);
     repeated.join().fitting("vm-restore");

@@ -1,14 +1,14 @@
 package io.backstay.host.vm;
 
-import io.backstay.seam.Devices;
-import io.backstay.device.LinuxDevices;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.device.LinuxDevices;
 import io.backstay.device.Tools;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.host.vm.VirtualMachine.Disk;
+import io.backstay.seam.Devices;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -337,7 +337,8 @@ final class TestMachine implements AutoCloseable {
    *
    * @param firmware more elements of {@code os}
    */
-  void define(String name, String firmware, String devices) throws IOException, InterruptedException {
+  void define(String name, String firmware, String devices)
+      throws IOException, InterruptedException {
     String xml =
         """
         <domain type='qemu'><name>%s</name><memory unit='MiB'>32</memory>
@@ -345,7 +346,9 @@ final class TestMachine implements AutoCloseable {
           <devices>%s</devices>
         </domain>
         """;
-    virsh("define", Files.writeString(at("new.xml"), xml.formatted(name, firmware, devices)).toString());
+    virsh(
+        "define",
+        Files.writeString(at("new.xml"), xml.formatted(name, firmware, devices)).toString());
   }
 
   Path directory() {
@@ -484,6 +487,7 @@ final class TestMachine implements AutoCloseable {
   /** The devices of a storage server that belongs to no group. */
   static Devices devices(String path, Path directory) {
     var server = new Hypervisor.Server("s0", directory, null, null);
-    return new Hypervisor(server, new LinuxDevices(Time.system()), new Tools(path), Time.system()).devices();
+    return new Hypervisor(server, new LinuxDevices(Time.system()), new Tools(path), Time.system())
+        .devices();
   }
 }

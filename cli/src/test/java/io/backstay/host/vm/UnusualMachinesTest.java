@@ -1,6 +1,5 @@
 package io.backstay.host.vm;
 
-import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -101,9 +101,12 @@ class UnusualMachinesTest {
     JsonNode backup = group.other("backup", "hash", "vm:less");
 
     assertThat(backup.path("nothingToDo").toString()).contains("less-vdb");
-    assertThat(group.other("volume", "show", "less-vdb").findValuesAsText("state")).contains("DETACHED");
+    assertThat(group.other("volume", "show", "less-vdb").findValuesAsText("state"))
+        .contains("DETACHED");
     assertThat(group.backstay("check", "less-vdb", "--warning", "1s").exit()).isZero();
-    assertThat(restore("less", "--as", "less2").path("disks").fieldNames()).toIterable().containsExactly("vda");
+    assertThat(restore("less", "--as", "less2").path("disks").fieldNames())
+        .toIterable()
+        .containsExactly("vda");
     restore("less", "--as", "less3", "--at", before.toString());
     assertThat(source("less3", "vdb")).hasSameBinaryContentAs(detached);
   }
@@ -209,11 +212,13 @@ class UnusualMachinesTest {
     JsonNode listed = group.other("vm", "list");
 
     assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
-    assertThat(listed.findValuesAsText("problem")).anyMatch(problem -> problem.contains("vdb of VM iso"));
+    assertThat(listed.findValuesAsText("problem"))
+        .anyMatch(problem -> problem.contains("vdb of VM iso"));
     assertThat(group.refused("backup", "hash", "iso-vdb"))
         .contains("cannot open disk vdb of VM iso");
     group.other("backup", "hash", "iso-vda");
-    assertThat(group.refused("doctor", "iso-definition")).contains("vm-incomplete", "iso-b is missing", "install.iso is not backed up");
+    assertThat(group.refused("doctor", "iso-definition"))
+        .contains("vm-incomplete", "iso-b is missing", "install.iso is not backed up");
   }
 
   @Test
@@ -272,7 +277,7 @@ class UnusualMachinesTest {
 
   private void define(String name, String devices) throws Exception {
     host.define(name, "", devices);
- }
+  }
 
   private String file(String xml) throws IOException {
     return Files.writeString(directory.resolve("new.xml"), xml).toString();

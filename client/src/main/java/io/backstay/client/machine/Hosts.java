@@ -1,26 +1,27 @@
 package io.backstay.client.machine;
 
-import io.backstay.model.Refusal;
-import java.util.Optional;
 import io.backstay.client.connection.Connection;
-import java.util.Comparator;
-import io.backstay.wire.MachineCommand;
-import java.util.SortedMap;
-import java.util.List;
-import java.util.LinkedHashMap;
-import io.backstay.model.ServerRecord;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.CatalogView;
-import java.util.Map;
-import io.backstay.model.Role;
-import java.util.TreeMap;
-import io.backstay.wire.Reply;
-import java.time.Duration;
 import io.backstay.model.MachineVolumes;
-import java.util.stream.Collectors;
+import io.backstay.model.Names;
+import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.model.Names;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.Reply;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
 /**
  * The virtual machines of the storage servers that respond.
  *
@@ -37,11 +38,19 @@ record Hosts(CatalogView view, Map<String, Reply.Machines> heard, Map<String, St
       throws InterruptedException {
     List<String> names = storages.stream().map(ServerRecord::name).toList();
     Map<String, Reply.Machines> heard =
-        connection.servers().askAll(names, new MachineCommand.ListMachines(true), Reply.Machines.class, connection.time(), PATIENCE);
+        connection
+            .servers()
+            .askAll(
+                names,
+                new MachineCommand.ListMachines(true),
+                Reply.Machines.class,
+                connection.time(),
+                PATIENCE);
     Map<String, String> silent = new TreeMap<>();
     for (String name : names)
       if (!heard.containsKey(name)) silent.put(name, "it does not respond");
-      else if (heard.get(name).hasLibvirt()) heard.get(name).trouble().ifPresent(why -> silent.put(name, why));
+      else if (heard.get(name).hasLibvirt())
+        heard.get(name).trouble().ifPresent(why -> silent.put(name, why));
     return new Hosts(view, heard, silent);
   }
 
@@ -49,14 +58,25 @@ record Hosts(CatalogView view, Map<String, Reply.Machines> heard, Map<String, St
    * @param on a host or a storage server; empty for all
    * @throws RefusedException {@code unknown-server}
    */
-  static List<ServerRecord> storages(CatalogView view, Optional<String> on) throws RefusedException {
-    List<ServerRecord> all = view.servers(Role.STORAGE).stream().sorted(Comparator.comparing(ServerRecord::name)).toList();
+  static List<ServerRecord> storages(CatalogView view, Optional<String> on)
+      throws RefusedException {
+    List<ServerRecord> all =
+        view.servers(Role.STORAGE).stream()
+            .sorted(Comparator.comparing(ServerRecord::name))
+            .toList();
     List<ServerRecord> found =
-        all.stream().filter(one -> on.isEmpty() || on.get().equals(one.node()) || on.get().equals(one.name())).toList();
+        all.stream()
+            .filter(
+                one -> on.isEmpty() || on.get().equals(one.node()) || on.get().equals(one.name()))
+            .toList();
     if (on.isEmpty() || !found.isEmpty()) return found;
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNKNOWN_SERVER, "'%s' is not a host with a storage server".formatted(on.get()))
-            .found("such hosts: " + Names.some(all.stream().map(ServerRecord::node).distinct().toList()))
+        Refusal.of(
+                RefusalCode.UNKNOWN_SERVER,
+                "'%s' is not a host with a storage server".formatted(on.get()))
+            .found(
+                "such hosts: "
+                    + Names.some(all.stream().map(ServerRecord::node).distinct().toList()))
             .next("to add one: backstay host invite NAME --storages 1"));
   }
 
@@ -86,7 +106,9 @@ record Hosts(CatalogView view, Map<String, Reply.Machines> heard, Map<String, St
 
   /** The VMs with this name or UUID. */
   List<Found> named(String name) {
-    return all().stream().filter(one -> one.machine().name().equals(name) || one.machine().uuid().equals(name)).toList();
+    return all().stream()
+        .filter(one -> one.machine().name().equals(name) || one.machine().uuid().equals(name))
+        .toList();
   }
 
   String host(String server) {
@@ -96,13 +118,17 @@ record Hosts(CatalogView view, Map<String, Reply.Machines> heard, Map<String, St
   /** Whether the VM's own host confirms that the VM is off, or is not there. */
   boolean confirmsOff(MachineVolumes volumes) {
     Reply.Machines own = heard.get(volumes.storage());
-    return own != null && own.trouble().isEmpty() && own.find(volumes.uuid()).filter(MachineFacts::running).isEmpty();
+    return own != null
+        && own.trouble().isEmpty()
+        && own.find(volumes.uuid()).filter(MachineFacts::running).isEmpty();
   }
 
   /** The hosts whose VMs are unknown, for an error message; empty if there are none. */
   String unknown() {
     return silent.entrySet().stream()
-        .map(one -> "; the VMs on %s are unknown (%s: %s)".formatted(host(one.getKey()), one.getKey(), one.getValue()))
+        .map(one ->
+            "; the VMs on %s are unknown (%s: %s)"
+                .formatted(host(one.getKey()), one.getKey(), one.getValue()))
         .collect(Collectors.joining());
   }
 }

@@ -1,41 +1,42 @@
 package io.backstay.client.machine;
 
-import io.backstay.policy.MachineChanges;
-import io.backstay.wire.MachineFacts;
-import java.util.ArrayList;
-import io.backstay.model.RefusalCode;
+import io.backstay.client.connection.Connection;
+import io.backstay.client.run.Follower;
+import io.backstay.client.run.RunClient;
+import io.backstay.client.schedule.NewPolicy;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.Refusal;
-import io.backstay.client.schedule.NewPolicy;
-import io.backstay.workflow.ForEachVolume;
-import io.backstay.client.schedule.ScheduleClient;
-import java.util.Map;
-import io.backstay.client.run.Follower;
-import io.backstay.workflow.MachineRuns;
-import io.backstay.client.run.RunClient;
-import java.util.TreeMap;
-import io.backstay.workflow.HashBackup;
-import io.backstay.wire.Reply;
-import io.backstay.model.Role;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import java.util.function.BiFunction;
-import io.backstay.client.connection.Connection;
-import io.backstay.wire.MachineCommand;
-import io.backstay.model.MachineVolumes;
-import java.io.IOException;
-import java.util.function.Consumer;
+import io.backstay.model.Role;
 import io.backstay.model.VmDisk;
-import java.util.function.Predicate;
-import java.util.List;
+import io.backstay.policy.MachineChanges;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.MachineRuns;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
 /**
  * A request to back up virtual machines. Repeating it adds only what is missing.
  *
  * @param vm name or UUID; empty for all VMs, including those that are defined later
  * @param on a host or a storage server; empty to look on all hosts
- * @param policy creates the policy from its name and its volumes; empty to add no policy and read no
- *     data
+ * @param policy creates the policy from its name and its volumes; empty to add no policy and read
+ *     no data
  * @see MachineCommand.IncludeMachine the other fields
  */
 public record MachineAddition(
@@ -63,32 +64,51 @@ public record MachineAddition(
    * @param accessories what the definition of the one named VM includes, such as "TPM state"
    * @param warnings what is not backed up, and other behaviour that the operator may not expect
    */
-  public record Added(List<String> vms, String selection, List<String> volumes, List<String> accessories, List<String> warnings) {}
+  public record Added(
+      List<String> vms,
+      String selection,
+      List<String> volumes,
+      List<String> accessories,
+      List<String> warnings) {}
 
   Added run(Connection connection, Follower follower, Consumer<String> warn)
       throws RefusedException, IOException, InterruptedException {
-    
+
     new RunClient(connection).requireAvailable();
     CatalogView view = connection.servers().catalog();
     requireArchives(view);
     Hosts hosts = Hosts.ask(connection, view, Hosts.storages(view, on));
-    Optional<Hosts.Found> one = vm.isPresent() ? Optional.of(find(hosts, vm.get())) : Optional.empty();
-    List<String> storages = one.isPresent() ? List.of(one.get().storage().name()) : hypervisors(hosts);
+    Optional<Hosts.Found> one =
+        vm.isPresent() ? Optional.of(find(hosts, vm.get())) : Optional.empty();
+    List<String> storages =
+        one.isPresent() ? List.of(one.get().storage().name()) : hypervisors(hosts);
     String name = one.map(found -> found.machine().prefix()).orElse(POLICY_OF_ALL);
     String selection = Names.MACHINE + (one.isPresent() ? name : "*");
     Optional<NewPolicy> wanted = policy.map(create -> create.apply(name, selection));
 
     List<String> warnings = new ArrayList<>();
-    var include = new MachineCommand.IncludeMachine(one.map(found -> found.machine().uuid()), only, excluded, archives, scratch, scratchBytesMax);
+    var include =
+        new MachineCommand.IncludeMachine(
+            one.map(found -> found.machine().uuid()),
+            only,
+            excluded,
+            archives,
+            scratch,
+            scratchBytesMax);
     for (String storage : storages)
-      warnings.addAll(connection.servers().ask(storage, include, Reply.MachineAccepted.class).warnings());
+      warnings.addAll(
+          connection.servers().ask(storage, include, Reply.MachineAccepted.class).warnings());
     Hosts after = addVolumes(connection, follower, selection);
     Added added = added(after, storages, selection, warnings);
     added.warnings().forEach(warn);
     if (wanted.isPresent()) {
       new ScheduleClient(connection).keepPolicy(wanted.get());
       if (!added.volumes().isEmpty())
-        follower.follow(new RunClient(connection).start(new ForEachVolume.Input(selection, HashBackup.class.getSimpleName(), Map.of())));
+        follower.follow(
+            new RunClient(connection)
+                .start(
+                    new ForEachVolume.Input(
+                        selection, HashBackup.class.getSimpleName(), Map.of())));
     }
     return added;
   }
@@ -108,11 +128,15 @@ public record MachineAddition(
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "there is no virtual machine '%s'".formatted(name))
               .found(
-                  (hosts.all().isEmpty() ? MachineClient.NONE : Names.some(hosts.all().stream().map(one -> one.machine().name()).toList()))
+                  (hosts.all().isEmpty()
+                          ? MachineClient.NONE
+                          : Names.some(
+                              hosts.all().stream().map(one -> one.machine().name()).toList()))
                       + hosts.unknown())
               .next("see: backstay vm list"));
     throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
+        Refusal.of(
+                RefusalCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
             .found(String.join(", ", found.stream().map(one -> one.storage().node()).toList()))
             .next("choose one with --on HOST"));
   }
@@ -120,13 +144,17 @@ public record MachineAddition(
   /** One server for each host with libvirt. No host may be missed, or its VMs would be too. */
   static List<String> hypervisors(Hosts hosts) throws RefusedException {
     Map<String, String> byHost = new TreeMap<>();
-    hosts.heard().forEach((storage, listed) -> {
-      if (listed.hasLibvirt()) byHost.putIfAbsent(hosts.host(storage), storage);
-    });
+    hosts
+        .heard()
+        .forEach((storage, listed) -> {
+          if (listed.hasLibvirt()) byHost.putIfAbsent(hosts.host(storage), storage);
+        });
     if (!byHost.isEmpty() && hosts.silent().isEmpty()) return List.copyOf(byHost.values());
     throw new RefusedException(
         Refusal.of(RefusalCode.WRONG_STATE, "not all hosts can list their virtual machines")
-            .found((byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded") + hosts.unknown())
+            .found(
+                (byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded")
+                    + hosts.unknown())
             .next("choose a host with --on HOST"));
   }
 
@@ -136,41 +164,61 @@ public record MachineAddition(
     for (int round = 0; ; round++) {
       CatalogView view = connection.servers().catalog();
       Hosts hosts = Hosts.ask(connection, view, view.servers(Role.STORAGE));
-      List<MachineChanges.Change> changes = new MachineChanges(view, hosts.heard()).next(Names.matching(selection).asMatchPredicate());
+      List<MachineChanges.Change> changes =
+          new MachineChanges(view, hosts.heard())
+              .next(Names.matching(selection).asMatchPredicate());
       if (round == ROUNDS || changes.isEmpty()) return hosts;
-      for (MachineChanges.Change change : changes) follower.follow(new RunClient(connection).start(MachineRuns.of(change)));
+      for (MachineChanges.Change change : changes)
+        follower.follow(new RunClient(connection).start(MachineRuns.of(change)));
     }
   }
 
-  private Added added(Hosts hosts, List<String> storages, String selection, List<String> warnings) throws RefusedException {
+  private Added added(Hosts hosts, List<String> storages, String selection, List<String> warnings)
+      throws RefusedException {
     Map<String, MachineVolumes> known = hosts.volumes();
     Predicate<String> isSelected = Names.matching(selection).asMatchPredicate();
-    List<String> vms = new ArrayList<>(); List<String> accessories = new ArrayList<>();
+    List<String> vms = new ArrayList<>();
+    List<String> accessories = new ArrayList<>();
     List<String> volumes = new ArrayList<>();
     for (Hosts.Found found : hosts.all()) {
       MachineFacts machine = found.machine();
       String definition = MachineVolumes.volume(machine.prefix(), VmDisk.DEFINITION);
-      if (!storages.contains(found.storage().name()) || machine.coverage() != MachineFacts.Coverage.INCLUDED || !isSelected.test(definition))
-        continue;
+      if (!storages.contains(found.storage().name())
+          || machine.coverage() != MachineFacts.Coverage.INCLUDED
+          || !isSelected.test(definition)) continue;
       if (!Hosts.isBackedUp(found, known)) {
         warnings.add(elsewhere(hosts, found));
         continue;
       }
-      vms.add(machine.name()); if (vm.isPresent()) accessories.addAll(machine.accessories());
-      machine.wanted().forEach(disk -> volumes.add(MachineVolumes.volume(machine.prefix(), disk.target())));
+      vms.add(machine.name());
+      if (vm.isPresent()) accessories.addAll(machine.accessories());
+      machine
+          .wanted()
+          .forEach(disk -> volumes.add(MachineVolumes.volume(machine.prefix(), disk.target())));
       volumes.add(definition);
       for (MachineFacts.Disk disk : machine.disks())
         if (disk.excluded() || disk.problem().isPresent())
-          warnings.add("%s of %s is not backed up: %s".formatted(disk.target(), machine.name(), disk.excluded() ? "it is excluded" : disk.problem().get()));
+          warnings.add(
+              "%s of %s is not backed up: %s"
+                  .formatted(
+                      disk.target(),
+                      machine.name(),
+                      disk.excluded() ? "it is excluded" : disk.problem().get()));
       for (MachineFacts.Omission omission : machine.omissions())
         warnings.add("%s of %s: %s".formatted(omission.part(), machine.name(), omission.words()));
     }
-    return new Added(vms, selection, volumes, accessories, warnings); }
+    return new Added(vms, selection, volumes, accessories, warnings);
+  }
 
   private String elsewhere(Hosts hosts, Hosts.Found found) throws RefusedException {
     String name = found.machine().name();
-    String home = Optional.ofNullable(hosts.volumes().get(found.machine().prefix())).map(own -> hosts.host(own.storage())).orElse("another host");
-    String problem = "%s is backed up from %s, which has not confirmed that the VM has left".formatted(name, home);
+    String home =
+        Optional.ofNullable(hosts.volumes().get(found.machine().prefix()))
+            .map(own -> hosts.host(own.storage()))
+            .orElse("another host");
+    String problem =
+        "%s is backed up from %s, which has not confirmed that the VM has left"
+            .formatted(name, home);
     if (vm.isEmpty()) return problem;
     throw new RefusedException(
         Refusal.of(RefusalCode.IN_USE, problem)

@@ -1,35 +1,36 @@
 package io.backstay.client.machine;
 
-import io.backstay.model.RefusedException;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.Partial;
-import io.backstay.wire.MachineCommand;
-import java.util.stream.Stream;
-import io.backstay.workflow.MachineDrill;
-import java.io.IOException;
-import java.util.HashMap;
-import io.backstay.model.ServerRecord;
-import io.backstay.model.MachineVolumes;
-import io.backstay.model.Role;
-import java.util.ArrayList;
-import java.util.function.Consumer;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.workflow.Grants;
-import io.backstay.model.MachineAccess;
-import java.util.Optional;
-import io.backstay.wire.CatalogView;
-import java.util.Map;
 import io.backstay.client.run.Follower;
 import io.backstay.client.status.StatusClient;
-import io.backstay.model.Names;
-import io.backstay.wire.MachineFacts;
 import io.backstay.client.status.StatusReport;
-import java.util.List;
+import io.backstay.model.MachineAccess;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachineFacts;
+import io.backstay.workflow.Grants;
+import io.backstay.workflow.MachineDrill;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
 /**
- * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any machine
- * with an operator's key (rule V13).
+ * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any
+ * machine with an operator's key (rule V13).
  */
 public record MachineClient(Connection connection, StatusClient status) {
   /** Explains an empty list. */
@@ -78,7 +79,8 @@ public record MachineClient(Connection connection, StatusClient status) {
       Optional<MachineFacts.Rehearsal> drill) {}
 
   /** The VMs of all hosts, and those that exist only as backups. */
-  public Partial<List<Listed>> list(Optional<String> on) throws RefusedException, IOException, InterruptedException {
+  public Partial<List<Listed>> list(Optional<String> on)
+      throws RefusedException, IOException, InterruptedException {
     CatalogView view = connection.servers().catalog();
     List<ServerRecord> storages = Hosts.storages(view, on);
     Hosts hosts = Hosts.ask(connection, view, storages);
@@ -88,7 +90,11 @@ public record MachineClient(Connection connection, StatusClient status) {
     List<Listed> listed = new ArrayList<>();
     for (Hosts.Found found : hosts.all()) {
       boolean isBackedUp = Hosts.isBackedUp(found, known);
-      listed.add(listed(found, Optional.ofNullable(isBackedUp ? unseen.remove(found.machine().prefix()) : null), newest));
+      listed.add(
+          listed(
+              found,
+              Optional.ofNullable(isBackedUp ? unseen.remove(found.machine().prefix()) : null),
+              newest));
     }
     for (MachineVolumes volumes : unseen.values())
       if (on.isEmpty() || storages.stream().anyMatch(one -> one.name().equals(volumes.storage())))
@@ -107,11 +113,15 @@ public record MachineClient(Connection connection, StatusClient status) {
     return newest;
   }
 
-  private static Listed listed(Hosts.Found found, Optional<MachineVolumes> volumes, Map<String, StatusReport.Newest> newest) {
+  private static Listed listed(
+      Hosts.Found found,
+      Optional<MachineVolumes> volumes,
+      Map<String, StatusReport.Newest> newest) {
     MachineFacts machine = found.machine();
     List<ListedDisk> disks = new ArrayList<>();
     for (MachineFacts.Disk disk : machine.disks()) {
-      Optional<String> volume = volumes.map(own -> own.disks().get(disk.target())).map(ProtectionRecord::volume);
+      Optional<String> volume =
+          volumes.map(own -> own.disks().get(disk.target())).map(ProtectionRecord::volume);
       disks.add(
           new ListedDisk(
               disk.target(),
@@ -132,7 +142,8 @@ public record MachineClient(Connection connection, StatusClient status) {
         volumes.flatMap(_ -> machine.rehearsal()));
   }
 
-  private static Listed unseen(Hosts hosts, MachineVolumes volumes, Map<String, StatusReport.Newest> newest) {
+  private static Listed unseen(
+      Hosts hosts, MachineVolumes volumes, Map<String, StatusReport.Newest> newest) {
     List<ListedDisk> disks = new ArrayList<>();
     volumes
         .disks()
@@ -146,9 +157,18 @@ public record MachineClient(Connection connection, StatusClient status) {
                     Optional.of(record.volume()),
                     Optional.ofNullable(newest.get(record.volume())),
                     Optional.empty())));
-    boolean isKnown = Optional.ofNullable(hosts.heard().get(volumes.storage())).filter(all -> all.trouble().isEmpty()).isPresent();
+    boolean isKnown =
+        Optional.ofNullable(hosts.heard().get(volumes.storage()))
+            .filter(all -> all.trouble().isEmpty())
+            .isPresent();
     return new Listed(
-        volumes.prefix(), volumes.uuid(), hosts.host(volumes.storage()), isKnown ? State.GONE : State.UNKNOWN, disks, List.of(), Optional.empty());
+        volumes.prefix(),
+        volumes.uuid(),
+        hosts.host(volumes.storage()),
+        isKnown ? State.GONE : State.UNKNOWN,
+        disks,
+        List.of(),
+        Optional.empty());
   }
 
   /**
@@ -157,7 +177,8 @@ public record MachineClient(Connection connection, StatusClient status) {
    * @param warn receives the warnings before the backup begins
    * @throws RefusedException {@code unsupported} if a disk of the one named VM cannot be read
    */
-  public MachineAddition.Added add(MachineAddition addition, Follower follower, Consumer<String> warn)
+  public MachineAddition.Added add(
+      MachineAddition addition, Follower follower, Consumer<String> warn)
       throws RefusedException, IOException, InterruptedException {
     return addition.run(connection, follower, warn);
   }
@@ -165,14 +186,16 @@ public record MachineClient(Connection connection, StatusClient status) {
   /**
    * @param vm empty if new VMs are no longer added
    */
-  public record Excluded(@JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> vm, List<String> hosts) {}
+  public record Excluded(
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> vm, List<String> hosts) {}
 
   /**
    * Stops backing up a VM, which need not exist any more. Its points are kept.
    *
    * @param vm name or UUID; empty to stop adding the VMs that are defined later
    */
-  public Excluded exclude(Optional<String> vm, Optional<String> on) throws RefusedException, IOException, InterruptedException {
+  public Excluded exclude(Optional<String> vm, Optional<String> on)
+      throws RefusedException, IOException, InterruptedException {
     CatalogView view = connection.servers().catalog();
     Hosts hosts = Hosts.ask(connection, view, Hosts.storages(view, on));
     List<String> storages;
@@ -187,15 +210,17 @@ public record MachineClient(Connection connection, StatusClient status) {
       storages = List.of(found.storage().name());
       uuid = Optional.of(found.machine().uuid());
     }
-    for (String storage : storages) connection.servers().tell(storage, new MachineCommand.ExcludeMachine(uuid, vm.orElse("")));
+    for (String storage : storages)
+      connection.servers().tell(storage, new MachineCommand.ExcludeMachine(uuid, vm.orElse("")));
     return new Excluded(vm, storages.stream().map(hosts::host).toList());
   }
 
   /**
-   * Checks a restore without changing anything. Show the preview's host resources and {@code whyCopy}
-   * to the user before starting the run, because starting approves them.
+   * Checks a restore without changing anything. Show the preview's host resources and {@code
+   * whyCopy} to the user before starting the run, because starting approves them.
    */
-  public MachineRestore.Prepared previewRestore(MachineRestore restore) throws RefusedException, IOException, InterruptedException {
+  public MachineRestore.Prepared previewRestore(MachineRestore restore)
+      throws RefusedException, IOException, InterruptedException {
     return restore.prepare(connection);
   }
 
@@ -210,10 +235,16 @@ public record MachineClient(Connection connection, StatusClient status) {
     CatalogView view = connection.servers().catalog();
     Hosts hosts = Hosts.ask(connection, view, view.servers(Role.STORAGE));
     MachineVolumes volumes = new BackedUpNames(connection, hosts, Optional.empty()).find(vm);
-    String storage = on.isPresent() ? Hosts.storages(view, on).getFirst().name() : volumes.storage();
-    var access = new MachineAccess(connection.group(), Names.MACHINE + volumes.prefix(), Optional.of(storage));
-    return new MachineDrill.Input(volumes.definition().volume(), storage, directory, timeout, Grants.encode(connection.signer().sign(access)));
+    String storage =
+        on.isPresent() ? Hosts.storages(view, on).getFirst().name() : volumes.storage();
+    var access =
+        new MachineAccess(
+            connection.group(), Names.MACHINE + volumes.prefix(), Optional.of(storage));
+    return new MachineDrill.Input(
+        volumes.definition().volume(),
+        storage,
+        directory,
+        timeout,
+        Grants.encode(connection.signer().sign(access)));
   }
-
-  
 }

@@ -1,31 +1,31 @@
 package io.backstay.client.machine;
 
-import io.backstay.worker.Runs;
+import io.backstay.client.connection.Connection;
+import io.backstay.client.run.RunClient;
 import io.backstay.model.MachineAccess;
+import io.backstay.model.MachineOrder;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.wire.CatalogView;
-import io.backstay.model.RefusalCode;
-import io.backstay.wire.MachineCommand;
-import io.backstay.model.Role;
 import io.backstay.wire.Command;
-import io.backstay.wire.Servers;
-import io.backstay.workflow.RunInput;
-import io.backstay.model.Refusal;
-import io.backstay.workflow.Grants;
-import io.backstay.client.run.RunClient;
-import io.backstay.wire.Reply;
-import io.backstay.model.MachineOrder;
-import io.backstay.model.ServerRecord;
-import io.backstay.model.MachineVolumes;
-import java.io.IOException;
+import io.backstay.wire.MachineCommand;
 import io.backstay.wire.MachinePreview;
-import java.util.List;
-import java.time.Instant;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.worker.Runs;
+import io.backstay.workflow.Grants;
 import io.backstay.workflow.RestoreMachine;
-import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
-import io.backstay.model.Names;
-import io.backstay.client.connection.Connection;
+
 /**
  * A request to restore a virtual machine.
  *
@@ -64,13 +64,24 @@ public record MachineRestore(
    *
    * @param preview empty if the same restore is already running, in which case starting attaches
    * @param whyCopy why the VM gets a new identity although none was asked for
+   * @param replaces the unresponsive host of an earlier restore of this VM, whose run must be
+   *     terminated first
    */
-  public record Prepared(RestoreMachine.Input input, String host, Optional<MachinePreview> preview, Optional<String> whyCopy) {}
+  public record Prepared(
+      RestoreMachine.Input input,
+      String host,
+      Optional<MachinePreview> preview,
+      Optional<String> whyCopy,
+      Optional<String> replaces) {}
 
-  Prepared prepare(Connection connection) throws RefusedException, IOException, InterruptedException {
+  Prepared prepare(Connection connection)
+      throws RefusedException, IOException, InterruptedException {
     CatalogView view = connection.servers().catalog();
     Hosts.storages(view, on);
-    List<ServerRecord> living = view.servers(Role.STORAGE).stream().filter(one -> !lost.equals(Optional.of(one.node()))).toList();
+    List<ServerRecord> living =
+        view.servers(Role.STORAGE).stream()
+            .filter(one -> !lost.equals(Optional.of(one.node())))
+            .toList();
     Hosts hosts = Hosts.ask(connection, view, living);
     MachineVolumes volumes = new BackedUpNames(connection, hosts, lost).find(vm);
     String home = hosts.host(volumes.storage());
@@ -79,39 +90,70 @@ public record MachineRestore(
     String copyName = Names.shortened(volumes.prefix() + "-copy", Names.CHARACTERS_MAX);
     MachineOrder copy = order(volumes, storage, Optional.of(copyName));
     boolean mayBeCopy = newName.isEmpty() && !inPlace && lost.isEmpty();
+    new RunClient(connection).requireAvailable();
+    Optional<String> replaces =
+        open(connection, original)
+            .map(earlier -> earlier.order().storage())
+            .filter(server -> lost.isPresent() && !hosts.heard().containsKey(server))
+            .map(hosts::host);
     for (MachineOrder order : mayBeCopy ? List.of(original, copy) : List.of(original)) {
-      Optional<RestoreMachine.Input> running = running(connection, order);
-      if (running.isPresent()) return new Prepared(running.get(), storage.node(), Optional.empty(), Optional.empty());
+      Optional<RestoreMachine.Input> running =
+          replaces.isPresent() ? Optional.empty() : running(connection, order);
+      if (running.isPresent())
+        return new Prepared(
+            running.get(), storage.node(), Optional.empty(), Optional.empty(), Optional.empty());
     }
-    if (lost.filter(host -> !host.equals(home) && view.server(volumes.storage()).isPresent()).isPresent())
+    if (lost.filter(host -> !host.equals(home) && view.server(volumes.storage()).isPresent())
+        .isPresent())
       throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "%s is on %s, not on %s".formatted(vm, home, lost.get()))
+          Refusal.of(
+                  RefusalCode.BAD_INPUT, "%s is on %s, not on %s".formatted(vm, home, lost.get()))
               .next("it may have been restored already; see: backstay vm list"));
     Optional<String> whyCopy =
         Optional.of(whyCopy(hosts, volumes))
             .filter(_ -> mayBeCopy && !storage.node().equals(home) && !hosts.confirmsOff(volumes));
     MachineOrder order = whyCopy.isPresent() ? copy : original;
     Signed access =
-        connection.signer().sign(new MachineAccess(connection.group(), Names.MACHINE + volumes.prefix(), Optional.of(storage.name())));
+        connection
+            .signer()
+            .sign(
+                new MachineAccess(
+                    connection.group(),
+                    Names.MACHINE + volumes.prefix(),
+                    Optional.of(storage.name())));
     MachinePreview preview =
-        connection.servers().ask(storage.name(), new MachineCommand.PreviewMachine(order, access), Reply.MachinePlanned.class).preview();
+        connection
+            .servers()
+            .ask(
+                storage.name(),
+                new MachineCommand.PreviewMachine(order, access),
+                Reply.MachinePlanned.class)
+            .preview();
     if (preview.former().isPresent()) requireMeant(preview);
-    var input = new RestoreMachine.Input(order.copy().approved(preview.hostResources()).build(), Grants.encode(access));
-    return new Prepared(input, storage.node(), Optional.of(preview), whyCopy);
+    var input =
+        new RestoreMachine.Input(
+            order.copy().approved(preview.hostResources()).build(), Grants.encode(access));
+    return new Prepared(input, storage.node(), Optional.of(preview), whyCopy, replaces);
   }
 
   private ServerRecord storage(Hosts hosts, MachineVolumes volumes) throws RefusedException {
     String home = hosts.host(volumes.storage());
     String host = on.map(hosts::host).orElse(home);
     Optional<ServerRecord> storage =
-        host.equals(home) ? hosts.view().server(volumes.storage()) : Optional.of(Hosts.storages(hosts.view(), Optional.of(host)).getFirst());
-    if (storage.isPresent() && hosts.heard().containsKey(storage.get().name())) return storage.get();
+        host.equals(home)
+            ? hosts.view().server(volumes.storage())
+            : Optional.of(Hosts.storages(hosts.view(), Optional.of(host)).getFirst());
+    if (storage.isPresent() && hosts.heard().containsKey(storage.get().name()))
+      return storage.get();
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNREACHABLE, "the storage server on %s does not respond".formatted(host))
+        Refusal.of(
+                RefusalCode.UNREACHABLE,
+                "the storage server on %s does not respond".formatted(host))
             .attempted("restore " + vm)
             .next(
                 host.equals(home)
-                    ? "if that host is lost, start the VM on another one: backstay vm restore %s --on HOST --lost %s --start".formatted(vm, home)
+                    ? "if that host is lost, start the VM on another one: backstay vm restore %s --on HOST --lost %s --start"
+                        .formatted(vm, home)
                     : "see: backstay doctor"));
   }
 
@@ -130,35 +172,57 @@ public record MachineRestore(
         .build();
   }
 
+  /** The input of the open run that has this order's workflow id. */
+  private static Optional<RestoreMachine.Input> open(Connection connection, MachineOrder order)
+      throws IOException {
+    return connection
+        .runs()
+        .open(new RestoreMachine.Input(order, null).workflowId())
+        .flatMap(Runs.Open::input)
+        .filter(RestoreMachine.Input.class::isInstance)
+        .map(RestoreMachine.Input.class::cast);
+  }
+
   /** The input of an open run for the same order, such as one whose command was killed. */
   private static Optional<RestoreMachine.Input> running(Connection connection, MachineOrder order)
       throws RefusedException, IOException, InterruptedException {
-    new RunClient(connection).requireAvailable();
-    String id = new RestoreMachine.Input(order, null).workflowId();
-    Optional<RunInput<?>> open = connection.runs().open(id).flatMap(Runs.Open::input);
-    if (!(open.orElse(null) instanceof RestoreMachine.Input input)) return Optional.empty();
+    RestoreMachine.Input input = open(connection, order).orElse(null);
+    if (input == null) return Optional.empty();
+    String id = input.workflowId();
     // Attaching renews the grant. Anybody with access to Temporal could have started the run, so
     // approvals in its input are accepted only if an operator's grant is already there.
     boolean isSame = input.order().copy().approved(List.of()).build().equals(order);
-    if (isSame && (input.order().approved().isEmpty() || isGranted(connection, id))) return Optional.of(input);
+    if (isSame && (input.order().approved().isEmpty() || isGranted(connection, id)))
+      return Optional.of(input);
     throw new RefusedException(
         Refusal.of(RefusalCode.ALREADY_RUNNING, "another restore of this VM is in progress")
             .found(input.summary())
-            .next("wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)".formatted(id)));
+            .next(
+                "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
+                    .formatted(id)));
   }
 
   private static boolean isGranted(Connection connection, String id)
       throws RefusedException, IOException, InterruptedException {
     Optional<Runs.Open> open = connection.runs().open(id);
     return open.isPresent()
-        && connection.servers().ask(Servers.CATALOG, new Command.FindGrant(open.get().originalRunId()), Reply.Granted.class).grant().isPresent();
+        && connection
+            .servers()
+            .ask(
+                Servers.CATALOG,
+                new Command.FindGrant(open.get().originalRunId()),
+                Reply.Granted.class)
+            .grant()
+            .isPresent();
   }
 
   private String whyCopy(Hosts hosts, MachineVolumes volumes) {
     String home = hosts.host(volumes.storage());
     return hosts.silent().containsKey(volumes.storage())
-        ? "%1$s cannot confirm that %2$s is off. If %1$s is lost, use --lost %1$s to keep the VM's identity".formatted(home, vm)
-        : "%s is running on %s. To move it with its identity, shut it down first".formatted(vm, home);
+        ? "%1$s cannot confirm that %2$s is off. If %1$s is lost, use --lost %1$s to keep the VM's identity"
+            .formatted(home, vm)
+        : "%s is running on %s. To move it with its identity, shut it down first"
+            .formatted(vm, home);
   }
 
   /** The disks of an existing VM are replaced only if the operator clearly means that VM. */
@@ -168,7 +232,9 @@ public record MachineRestore(
           Refusal.of(RefusalCode.WRONG_STATE, "the virtual machine has another name")
               .attempted("restore %s in place".formatted(vm))
               .found("it is now named " + preview.vm())
-              .next("to restore that VM: backstay vm restore %s --in-place".formatted(preview.uuid())));
+              .next(
+                  "to restore that VM: backstay vm restore %s --in-place"
+                      .formatted(preview.uuid())));
     if (!inPlace)
       throw new RefusedException(
           Refusal.of(RefusalCode.ALREADY_EXISTS, "%s already exists on that host".formatted(vm))

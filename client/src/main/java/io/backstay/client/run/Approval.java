@@ -1,20 +1,20 @@
 package io.backstay.client.run;
 
-import io.backstay.model.MachineOrder;
-import io.backstay.wire.Cbor;
-import io.backstay.workflow.RestoreMachine;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.VolumeRecords;
 import io.backstay.model.Grant;
+import io.backstay.model.MachineOrder;
 import io.backstay.model.Names;
 import io.backstay.model.PathPermission;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;
 import io.backstay.worker.Runs;
 import io.backstay.workflow.ChangeDisk;
+import io.backstay.workflow.RestoreMachine;
 import io.backstay.workflow.RunInput;
 import java.io.IOException;
 import java.util.HexFormat;
@@ -76,7 +76,8 @@ public final class Approval {
       return;
     }
     if (input instanceof RestoreMachine.Input(MachineOrder order, String _)) {
-      var scope = new GrantScope(MachineOrder.GRANT, Cbor.hash(order), Optional.of(order.storage()));
+      var scope =
+          new GrantScope(MachineOrder.GRANT, Cbor.hash(order), Optional.of(order.storage()));
       give(run, order.volume(), Optional.empty(), scope);
       return;
     }

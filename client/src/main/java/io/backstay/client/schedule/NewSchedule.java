@@ -1,12 +1,12 @@
 package io.backstay.client.schedule;
 
-import java.util.stream.Stream;
 import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord.When;
 import io.backstay.workflow.ForEachVolume;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * A schedule that starts a run for each matching volume.
@@ -26,7 +26,9 @@ public record NewSchedule(
     Optional<Integer> atOnce) {
   public NewSchedule {
     if (when instanceof When.Every every) requireInterval(every.interval());
-    if (kind == RunKind.DRILL_VM && !Stream.of(volumes.split(",")).allMatch(one -> one.strip().startsWith(Names.MACHINE) || one.strip().equals("*")))
+    if (kind == RunKind.DRILL_VM
+        && !Stream.of(volumes.split(","))
+            .allMatch(one -> one.strip().startsWith(Names.MACHINE) || one.strip().equals("*")))
       throw new IllegalArgumentException(
           "drill-vm needs whole virtual machines, such as --volumes vm:web or --volumes 'vm:*'");
     with = new ForEachVolume.Input(volumes, kind.workflow, with).with();

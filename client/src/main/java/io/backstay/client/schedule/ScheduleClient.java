@@ -1,11 +1,9 @@
 package io.backstay.client.schedule;
 
-import io.backstay.workflow.Grants;
-import java.util.function.Function;
-import io.backstay.model.MachineAccess;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.Partial;
+import io.backstay.model.MachineAccess;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -16,6 +14,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogSchedules;
 import io.backstay.worker.Runs;
 import io.backstay.worker.Schedules;
+import io.backstay.workflow.Grants;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -24,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Manages schedules and the policies built from them. Both are stored in the catalog, so they can
@@ -73,11 +73,15 @@ public final class ScheduleClient {
                 0,
                 schedule.volumes(),
                 schedule.kind().workflow,
-                fields(schedule), schedule.when(),
+                fields(schedule),
+                schedule.when(),
                 false,
                 connection.time().now())
             // Each rehearsed VM takes memory from the host's real guests.
-            .withAtOnce(schedule.atOnce().or(() -> Optional.of(1).filter(_ -> schedule.kind() == RunKind.DRILL_VM)));
+            .withAtOnce(
+                schedule
+                    .atOnce()
+                    .or(() -> Optional.of(1).filter(_ -> schedule.kind() == RunKind.DRILL_VM)));
 
     List<IdleSchedule> idle = IdleSchedule.of(record, all.servers().catalog());
     for (IdleSchedule one : idle)
@@ -182,10 +186,14 @@ public final class ScheduleClient {
    * Like {@link #addPolicy}, but does nothing if the policy already exists with these volumes, this
    * interval, these copies and this retention.
    */
-  public void keepPolicy(NewPolicy policy) throws RefusedException, IOException, InterruptedException {
-    Function<List<ScheduleRecord>, ListedPolicy> listed = parts -> ListedPolicy.of(policy.name(), parts, List.of());
-    List<ScheduleRecord> present = all.all().stream().filter(one -> one.policy().equals(Optional.of(policy.name()))).toList();
-    if (present.isEmpty() || !listed.apply(present).equals(listed.apply(policy.schedules(connection))))
+  public void keepPolicy(NewPolicy policy)
+      throws RefusedException, IOException, InterruptedException {
+    Function<List<ScheduleRecord>, ListedPolicy> listed =
+        parts -> ListedPolicy.of(policy.name(), parts, List.of());
+    List<ScheduleRecord> present =
+        all.all().stream().filter(one -> one.policy().equals(Optional.of(policy.name()))).toList();
+    if (present.isEmpty()
+        || !listed.apply(present).equals(listed.apply(policy.schedules(connection))))
       addPolicy(policy);
   }
 

@@ -2,6 +2,7 @@ package io.backstay.client.status;
 
 import io.backstay.client.connection.WaitingFor;
 import io.backstay.model.OperationReport;
+import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -33,6 +34,23 @@ public record CurrentOperation(
         Optional.of(report.bytesDone()),
         Optional.of(report.bytesTotal()),
         report.waiting().map(WaitingFor::of));
+  }
+
+  static CurrentOperation of(String server, Reply.Machines.Launched launched) {
+    Reply.MachineProgress progress = launched.progress();
+    String step =
+        !progress.started()
+            ? "defining %s"
+            : launched.rehearsal() ? "waiting for %s to boot" : "%s is running; copying its data";
+    return new CurrentOperation(
+        launched.volume(),
+        launched.rehearsal() ? "machine-drill" : "restore-machine",
+        server,
+        Optional.of(launched.since()),
+        Optional.of(step.formatted(launched.vm())),
+        Optional.of(progress.bytesDone()),
+        Optional.of(launched.bytesTotal()),
+        progress.waiting().map(why -> new WaitingFor("libvirt or an archive", why)));
   }
 
   static CurrentOperation withoutDetails(String volume, String kind, String server) {

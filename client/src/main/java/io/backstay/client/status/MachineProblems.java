@@ -1,50 +1,49 @@
 package io.backstay.client.status;
 
-import java.util.stream.Stream;
-import java.util.LinkedHashMap;
-import java.util.TreeMap;
-import io.backstay.model.ServerRecord;
-import java.util.stream.Collectors;
-import io.backstay.workflow.MachineDrill;
-import java.time.temporal.ChronoUnit;
-import io.backstay.model.Names;
-import io.backstay.policy.Plan;
-import java.util.ArrayList;
+import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.policy.Lateness;
-import io.backstay.wire.CatalogView;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.VmDisk;
+import io.backstay.policy.Lateness;
+import io.backstay.policy.Plan;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.MachineDrill;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import io.backstay.wire.Reply;
-import java.util.List;
-import io.backstay.wire.MachineFacts;
-import java.time.Instant;
-import io.backstay.model.MachineVolumes;
-import io.backstay.diagnosis.Problem;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
 /**
  * The findings about virtual machines (rules V11, V14 and V17).
  *
- * @param heard the VMs of the storage servers that back up at least one
+ * @param heard the VMs of the storage servers; a server that backs up none has no findings
  */
 record MachineProblems(
-    CatalogView view, Map<String, Reply.Machines> heard, List<ScheduleRecord> schedules, Instant now) {
+    CatalogView view,
+    Map<String, Reply.Machines> heard,
+    List<ScheduleRecord> schedules,
+    Instant now) {
   /** One failure may be due to an unusual burst of writes. */
   private static final int SHORTAGES_REPORTED = 2;
-
-  /** The storage servers to ask. */
-  static List<String> storages(CatalogView view) {
-    return MachineVolumes.in(view.volumes().values()).values().stream()
-        .map(MachineVolumes::storage)
-        .distinct()
-        .toList();
-  }
 
   List<Problem> all() {
     Map<String, MachineVolumes> known = MachineVolumes.in(view.volumes().values());
     List<Problem> problems = new ArrayList<>();
     new TreeMap<>(heard)
         .forEach((storage, listed) -> {
+          if (known.values().stream().noneMatch(one -> one.storage().equals(storage))) return;
           listed.trouble().ifPresent(trouble -> problems.add(silent(storage, trouble)));
           List<MachineFacts> unprotected = new ArrayList<>();
           for (MachineFacts machine : listed.machines()) {
@@ -69,10 +68,13 @@ record MachineProblems(
         Problem.Kind.LIBVIRT_AWAY,
         Problem.Subject.server(storage),
         "the VMs on %s cannot be listed or backed up: %s".formatted(host(storage), trouble),
-        Remedy.byHand("check libvirt on %s: systemctl status libvirtd; virsh list --all".formatted(host(storage))));
+        Remedy.byHand(
+            "check libvirt on %s: systemctl status libvirtd; virsh list --all"
+                .formatted(host(storage))));
   }
 
-  private Problem unprotected(String storage, List<MachineFacts> machines, Map<String, MachineVolumes> known) {
+  private Problem unprotected(
+      String storage, List<MachineFacts> machines, Map<String, MachineVolumes> known) {
     List<String> names =
         machines.stream()
             .map(machine ->
@@ -94,24 +96,33 @@ record MachineProblems(
     Problem.Subject subject = Problem.Subject.volumeAt(volumes.definition().volume(), storage);
     return Stream.of(
             incomplete(subject, machine, volumes),
-            machine.scratch().filter(one -> one.failures() >= SHORTAGES_REPORTED).map(one -> shortage(subject, machine, one)),
+            machine
+                .scratch()
+                .filter(one -> one.failures() >= SHORTAGES_REPORTED)
+                .map(one -> shortage(subject, machine, one)),
             drill(subject, machine))
         .flatMap(Optional::stream)
         .toList();
   }
 
-  private static Optional<Problem> incomplete(Problem.Subject subject, MachineFacts machine, MachineVolumes volumes) {
+  private static Optional<Problem> incomplete(
+      Problem.Subject subject, MachineFacts machine, MachineVolumes volumes) {
     Map<String, String> parts = new LinkedHashMap<>();
     for (MachineFacts.Disk disk : machine.disks()) {
       if (disk.excluded()) continue;
       if (disk.problem().isPresent()) parts.put(disk.target(), disk.problem().get());
-      else if (!volumes.disks().containsKey(disk.target()))
-        parts.put(disk.target(), "this new disk has no backup yet");
+      else if (isSmaller(disk, volumes))
+        parts.put(
+            disk.target(), "the disk is smaller than its volume; enlarge it, or clear the volume");
+      else if (!volumes.reads(volumes.storage(), new VmDisk(machine.uuid(), disk.target())))
+        parts.put(disk.target(), "the disk is new, and has no backup yet");
     }
     machine.omissions().forEach(omission -> parts.put(omission.part(), omission.words()));
     if (parts.isEmpty()) return Optional.empty();
     String found =
-        parts.entrySet().stream().map(part -> part.getKey() + ": " + part.getValue()).collect(Collectors.joining("; "));
+        parts.entrySet().stream()
+            .map(part -> part.getKey() + ": " + part.getValue())
+            .collect(Collectors.joining("; "));
     return Optional.of(
         new Problem(
             Problem.Kind.VM_INCOMPLETE,
@@ -122,13 +133,24 @@ record MachineProblems(
                     .formatted(machine.name(), String.join(",", parts.keySet())))));
   }
 
-  private static Problem shortage(Problem.Subject subject, MachineFacts machine, MachineFacts.ScratchShortage shortage) {
+  private static boolean isSmaller(MachineFacts.Disk disk, MachineVolumes volumes) {
+    ProtectionRecord record = volumes.disks().get(disk.target());
+    return record != null
+        && disk.sizeBytes().filter(bytes -> bytes < record.sizeBytes()).isPresent();
+  }
+
+  private static Problem shortage(
+      Problem.Subject subject, MachineFacts machine, MachineFacts.ScratchShortage shortage) {
     long mebibytes = Math.ceilDiv(shortage.neededBytes(), 1 << 20);
     return new Problem(
         Problem.Kind.VM_SCRATCH_SHORT,
         subject,
         "the last %d backups of VM %s ran out of scratch space in %s. It needs up to %s, on a file system that keeps as much again, or 16 GiB, free"
-            .formatted(shortage.failures(), machine.name(), shortage.directory(), Plan.bytes(shortage.neededBytes())),
+            .formatted(
+                shortage.failures(),
+                machine.name(),
+                shortage.directory(),
+                Plan.bytes(shortage.neededBytes())),
         Remedy.byHand(
             "back up at a quieter time or without a rate limit, or provide the space: backstay vm add %s --scratch DIR --scratch-limit %dM"
                 .formatted(machine.name(), mebibytes)));
@@ -144,7 +166,9 @@ record MachineProblems(
                     machine.name(),
                     last.time().truncatedTo(ChronoUnit.SECONDS),
                     last.screenshot()
-                        .map(file -> "; its screen is in %s:%s".formatted(host(subject.server().orElseThrow()), file))
+                        .map(file ->
+                            "; its screen is in %s:%s"
+                                .formatted(host(subject.server().orElseThrow()), file))
                         .orElse("")))
         .or(() -> overdue(subject.volume().orElseThrow(), machine))
         .map(found ->
@@ -152,7 +176,9 @@ record MachineProblems(
                 Problem.Kind.VM_DRILL_FAILED,
                 subject,
                 found,
-                Remedy.byHand("find the cause, then repeat the drill: backstay drill restore --vm " + machine.name())));
+                Remedy.byHand(
+                    "find the cause, then repeat the drill: backstay drill restore --vm "
+                        + machine.name())));
   }
 
   /** A drill that is refused before the VM starts leaves no outcome. */
@@ -161,10 +187,17 @@ record MachineProblems(
         .filter(one -> !one.paused() && one.run().equals(MachineDrill.class.getSimpleName()))
         .filter(one -> Names.matching(one.volumes()).matcher(volume).matches())
         .filter(one -> {
-          Instant last = machine.rehearsal().map(MachineFacts.Rehearsal::time).filter(one.since()::isBefore).orElse(one.since());
+          Instant last =
+              machine
+                  .rehearsal()
+                  .map(MachineFacts.Rehearsal::time)
+                  .filter(one.since()::isBefore)
+                  .orElse(one.since());
           return Lateness.due(one.when(), last).isBefore(now);
         })
-        .map(one -> "schedule %s has not rehearsed VM %s in time; see 'backstay schedule list'".formatted(one.name(), machine.name()))
+        .map(one ->
+            "schedule %s has not rehearsed VM %s in time; see 'backstay schedule list'"
+                .formatted(one.name(), machine.name()))
         .findFirst();
   }
 }

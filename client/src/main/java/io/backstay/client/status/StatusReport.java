@@ -214,7 +214,8 @@ public record StatusReport(
       Optional<String> trouble) {}
 
   /**
-   * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for a VM disk that needs no new points
+   * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for
+   *     a VM disk that needs no new points
    * @param nbdUri present for a logged volume while it is served
    * @param log present whenever {@code nbdUri} is
    * @param newestRestorable newest point at the primary archive; empty if there is none, or if the

@@ -1,9 +1,9 @@
 package io.backstay.client.status;
 
-import io.backstay.wire.MachineCommand;
 import io.backstay.diagnosis.NewCopyProblems;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RunProblems;
+import io.backstay.model.MachineVolumes;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusalCode;
@@ -17,6 +17,7 @@ import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.NobodyListensException;
@@ -38,6 +39,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Collectors;
@@ -137,11 +139,16 @@ public final class Survey {
     askAll(operations.questions(asked)).await(ANSWER_MAX);
     CrashLoops crashes =
         new CrashLoops(name -> hosts.process(name).log(), hosts.crashes(), elsewhere, facts, now);
-    StatusReport servers = servers(now, operations.all(), crashes);
+    List<CurrentOperation> current = new ArrayList<>(operations.all());
+    new TreeMap<>(machines)
+        .forEach((storage, all) ->
+            all.launched().forEach(one -> current.add(CurrentOperation.of(storage, one))));
+    StatusReport servers = servers(now, current, crashes);
     BlockedOperations blocked = new BlockedOperations(operations.blocked(), servers.servers());
     PoolProblems pools = PoolProblems.of(servers.servers(), host);
     List<Problem> ofSources = new ArrayList<>(known.map(MovedSources::in).orElse(List.of()));
-    known.ifPresent(view -> ofSources.addAll(new MachineProblems(view, machines, schedules, now).all()));
+    known.ifPresent(
+        view -> ofSources.addAll(new MachineProblems(view, machines, schedules, now).all()));
     Map<Boolean, List<Problem>> byScope =
         ofSources.stream().collect(Collectors.partitioningBy(one -> one.on().volume().isPresent()));
     GroupDiagnosis.Result diagnosis =
@@ -152,7 +159,9 @@ public final class Survey {
     for (ProtectionRecord record : records()) {
       List<Problem> problems =
           new ArrayList<>(crashes.explain(record, diagnosis.ofVolumes().get(record.volume())));
-      byScope.get(true).stream().filter(one -> one.concerns(record.volume())).forEach(problems::add);
+      byScope.get(true).stream()
+          .filter(one -> one.concerns(record.volume()))
+          .forEach(problems::add);
       List<Problem> explained = pools.explain(record, blocked.explain(record.volume(), problems));
       reports.add(new VolumeView(record, heard, explained).report());
     }
@@ -294,7 +303,8 @@ public final class Survey {
 
   private List<Runnable> questionsAboutMachines() {
     return known.stream()
-        .flatMap(view -> MachineProblems.storages(view).stream())
+        .filter(view -> view.volumes().values().stream().anyMatch(MachineVolumes::isDefinition))
+        .flatMap(view -> view.servers(Role.STORAGE).stream().map(ServerRecord::name))
         .<Runnable>map(storage ->
             () ->
                 question(storage, new MachineCommand.ListMachines(false), Reply.Machines.class)

@@ -38,8 +38,12 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
             .filter(bytes -> bytes > 0)
             .orElse(record.sizeBytes()),
         source
-            .map(facts -> facts.trouble(ReportedProblem.Kind.DETACHED).isPresent() ? StatusReport.DETACHED : facts.state())
-            .orElse(StatusReport.State.UNKNOWN.name()), log.map(Reply.LogFacts::nbdUri),
+            .map(facts ->
+                facts.trouble(ReportedProblem.Kind.DETACHED).isPresent()
+                    ? StatusReport.DETACHED
+                    : facts.state())
+            .orElse(StatusReport.State.UNKNOWN.name()),
+        log.map(Reply.LogFacts::nbdUri),
         log.map(StatusReport.Log::of),
         primary.newestRestorable(),
         primary.upToDateAt(),

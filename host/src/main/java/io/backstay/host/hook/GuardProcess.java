@@ -1,12 +1,12 @@
 package io.backstay.host.hook;
 
-import java.util.Optional;
-import java.nio.charset.StandardCharsets;
-import java.io.BufferedReader;
 import io.backstay.device.Tools;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -1,24 +1,25 @@
 package io.backstay.host.vm;
 
-import java.io.File;
-import java.io.InputStream;
 import io.backstay.seam.CannotFreezeException;
-import java.util.Arrays;
-import java.util.TreeMap;
-import org.w3c.dom.Element;
-import java.util.List;
-import java.util.SortedMap;
-import java.io.IOException;
-import java.util.Optional;
-import java.util.ArrayList;
-import java.io.UncheckedIOException;
-import java.nio.file.LinkOption;
-import java.nio.file.Files;
-import java.util.Map;
-import java.util.Set;
-import java.nio.file.Path;
 import io.backstay.wire.MachineFacts;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.w3c.dom.Element;
+
 /**
  * The state of a virtual machine outside its disks and its definition (rule V14).
  *
@@ -54,7 +55,8 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
     Optional<Element> nvram = os.flatMap(one -> VirtualMachine.first(one, "nvram"));
     Optional<Path> file =
         VirtualMachine.attribute(nvram.flatMap(one -> VirtualMachine.first(one, "source")), "file")
-            .or(() -> nvram.map(one -> one.getTextContent().strip()).filter(text -> !text.isEmpty()))
+            .or(() ->
+                nvram.map(one -> one.getTextContent().strip()).filter(text -> !text.isEmpty()))
             .map(Path::of);
     boolean isAutomatic = VirtualMachine.attribute(os, "firmware").equals(Optional.of("efi"));
     if (nvram.isEmpty() && (!isAutomatic || isRunning(domain))) return;
@@ -63,7 +65,9 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
       files.put(Bundle.NVRAM, path);
     // A VM that has never run has no variables yet.
     else if (isRunning(domain) || !Files.notExists(path))
-      omit("nvram", "the UEFI variables are not backed up, because %s cannot be read".formatted(path));
+      omit(
+          "nvram",
+          "the UEFI variables are not backed up, because %s cannot be read".formatted(path));
   }
 
   private void addTpm(Element domain, Libvirt.Home home) {
@@ -83,7 +87,9 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
           .filter(file -> Bundle.isValid(Bundle.TPM + file))
           .forEach(file -> files.put(Bundle.TPM + file, directory.resolve(file)));
     } catch (IOException | UncheckedIOException e) {
-      omit("tpm", "the TPM's keys are not backed up, because %s cannot be read".formatted(directory));
+      omit(
+          "tpm",
+          "the TPM's keys are not backed up, because %s cannot be read".formatted(directory));
     }
     if (VirtualMachine.first(backend.get(), "encryption").isPresent())
       omit("tpm-secret", "the libvirt secret that encrypts the TPM's state is not backed up");
@@ -97,7 +103,8 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
       boolean isEmpty =
           Stream.of("file", "dev", "dir", "protocol", "volume")
               .allMatch(kind -> VirtualMachine.attribute(source, kind).isEmpty());
-      if (VirtualMachine.isWritable(drive.getValue()) || isEmpty || excluded.contains(target)) continue;
+      if (VirtualMachine.isWritable(drive.getValue()) || isEmpty || excluded.contains(target))
+        continue;
       Optional<File> image = VirtualMachine.attribute(source, "file").map(File::new);
       boolean isRaw =
           VirtualMachine.attribute(VirtualMachine.first(drive.getValue(), "driver"), "type")
@@ -123,7 +130,8 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
     List<Element> found =
         VirtualMachine.first(domain, "devices").stream()
             .flatMap(devices -> VirtualMachine.elements(devices, device).stream())
-            .filter(one -> !device.equals("memory") || one.getAttribute("model").matches("nvdimm|.*pmem"))
+            .filter(one ->
+                !device.equals("memory") || one.getAttribute("model").matches("nvdimm|.*pmem"))
             .toList();
     for (int i = 0; i < found.size(); i++) omit(device + i, words);
   }
@@ -155,7 +163,8 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
     SortedMap<String, byte[]> content = new TreeMap<>();
     for (Map.Entry<String, Path> file : files.entrySet()) {
       // QEMU and swtpm own their files, and could replace one with a link to a secret (rule U5).
-      Path path = file.getKey().startsWith(Bundle.MEDIA) ? file.getValue().toRealPath() : file.getValue();
+      Path path =
+          file.getKey().startsWith(Bundle.MEDIA) ? file.getValue().toRealPath() : file.getValue();
       content.put(file.getKey(), settled(path));
     }
     return content;

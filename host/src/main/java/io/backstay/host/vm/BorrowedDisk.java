@@ -1,35 +1,35 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Bytes;
-import org.slf4j.LoggerFactory;
-import io.backstay.wire.BorrowCommand;
-import java.util.Arrays;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
 import io.backstay.nbd.Errno;
-import java.util.ArrayList;
+import io.backstay.nbd.Export;
+import io.backstay.nbd.Export.Extents;
+import io.backstay.seam.Time;
+import io.backstay.wire.BorrowCommand;
+import io.backstay.wire.Command;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
-import io.backstay.wire.Servers;
-import io.backstay.model.Signed;
-import java.time.Duration;
-import io.backstay.nbd.Export;
-import org.slf4j.Logger;
-import io.backstay.wire.Command;
-import java.util.List;
-import java.util.concurrent.Semaphore;
 import java.nio.ByteBuffer;
-import io.backstay.seam.Time;
-import java.util.function.LongFunction;
-import io.backstay.model.RefusedException;
-import io.backstay.nbd.Export.Extents;
-import io.backstay.wire.MachinePreview;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
-import io.backstay.wire.Reply;
+import java.util.concurrent.Semaphore;
+import java.util.function.LongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * A point that is read from archives on any host, over the group's TLS connections (rule V13). If an
- * archive fails, the next one that has the same moment is used. While none is reachable, reads wait,
- * so that a guest sees a delay rather than an error.
+ * A point that is read from archives on any host, over the group's TLS connections (rule V13). If
+ * an archive fails, the next one that has the same moment is used. While none is reachable, reads
+ * wait, so that a guest sees a delay rather than an error.
  */
 final class BorrowedDisk implements Export {
   private static final Logger LOG = LoggerFactory.getLogger(BorrowedDisk.class);
@@ -83,7 +83,9 @@ final class BorrowedDisk implements Export {
       long from = at;
       int length = Math.min(into.remaining(), BorrowCommand.PART_BYTES);
       Bytes bytes =
-          ask(gid -> new BorrowCommand.ReadBorrowed(access, disk.volume(), gid, from, length), Reply.BorrowedBytes.class)
+          ask(
+                  gid -> new BorrowCommand.ReadBorrowed(access, disk.volume(), gid, from, length),
+                  Reply.BorrowedBytes.class)
               .bytes();
       if (bytes.size() != length) throw new IOException("the archive sent a wrong number of bytes");
       into.put(bytes.view());
@@ -94,7 +96,9 @@ final class BorrowedDisk implements Export {
   private Reply.BorrowedExtent map(long offset)
       throws RefusedException, IOException, InterruptedException {
     Reply.BorrowedExtent extent =
-        ask(gid -> new BorrowCommand.MapBorrowed(access, disk.volume(), gid, offset), Reply.BorrowedExtent.class);
+        ask(
+            gid -> new BorrowCommand.MapBorrowed(access, disk.volume(), gid, offset),
+            Reply.BorrowedExtent.class);
     if (extent.from() != offset || extent.to() <= offset)
       throw new IOException("the archive described a wrong range");
     known = extent;
@@ -134,7 +138,9 @@ final class BorrowedDisk implements Export {
     return trouble;
   }
 
-  /** Ends waiting requests. Disconnect QEMU first, so that it repeats them instead of seeing errors. */
+  /**
+   * Ends waiting requests. Disconnect QEMU first, so that it repeats them instead of seeing errors.
+   */
   void close() {
     isClosed = true;
   }
@@ -172,8 +178,8 @@ final class BorrowedDisk implements Export {
   }
 
   /**
-   * A hole is reported as unallocated, but not as zeroes. QEMU then skips it when it copies the disk;
-   * otherwise, it would read every zero of a thin disk.
+   * A hole is reported as unallocated, but not as zeroes. QEMU then skips it when it copies the
+   * disk; otherwise, it would read every zero of a thin disk.
    */
   @Override
   public int extents(long offset, long lengthBytes, Extents into, Answer answer) {
@@ -215,7 +221,8 @@ final class BorrowedDisk implements Export {
   }
 
   @Override
-  public int write(long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
+  public int write(
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Answer answer) {
     return Errno.EPERM;
   }
 
@@ -231,7 +238,12 @@ final class BorrowedDisk implements Export {
 
   @Override
   public int zeroes(
-      long offset, long lengthBytes, boolean keepSpace, boolean onlyIfFast, boolean durable, Answer answer) {
+      long offset,
+      long lengthBytes,
+      boolean keepSpace,
+      boolean onlyIfFast,
+      boolean durable,
+      Answer answer) {
     return Errno.EPERM;
   }
 }

@@ -1,28 +1,29 @@
 package io.backstay.host.vm;
 
-import java.util.Arrays;
-import io.backstay.seam.CannotFreezeException;
-import java.util.TreeMap;
-import java.io.ByteArrayInputStream;
-import java.util.zip.ZipEntry;
-import java.util.TreeSet;
 import io.backstay.seam.BlockDevice;
-import java.util.Optional;
-import java.io.IOException;
-import java.time.LocalDateTime;
-import java.nio.ByteBuffer;
-import java.util.zip.ZipException;
-import java.util.Map;
-import java.util.Set;
-import java.nio.charset.StandardCharsets;
-import java.util.regex.Pattern;
+import io.backstay.seam.CannotFreezeException;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.LocalDateTime;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
 import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
+
 /**
- * Everything of a virtual machine's moment except its disks (rules V8 and V14). It is backed up like
- * one more disk, which is mostly empty:
+ * Everything of a virtual machine's moment except its disks (rules V8 and V14). It is backed up
+ * like one more disk, which is mostly empty:
  *
  * <pre>
  *   0        the definition in UTF-8, padded with zeroes
@@ -65,7 +66,8 @@ record Bundle(Definition definition, Optional<Set<String>> disks, SortedMap<Stri
     SortedMap<String, byte[]> files = new TreeMap<>();
     int start = Math.min(bytes.length, XML_BYTES);
     int room = FILES_BYTES_MAX;
-    try (var zip = new ZipInputStream(new ByteArrayInputStream(bytes, start, bytes.length - start))) {
+    try (var zip =
+        new ZipInputStream(new ByteArrayInputStream(bytes, start, bytes.length - start))) {
       for (ZipEntry entry; (entry = zip.getNextEntry()) != null; ) {
         byte[] content = zip.readNBytes(room + 1);
         room -= content.length;
@@ -94,9 +96,13 @@ record Bundle(Definition definition, Optional<Set<String>> disks, SortedMap<Stri
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.write(Arrays.copyOf(xml, XML_BYTES));
     try (ZipOutputStream zip = new ZipOutputStream(out)) {
-      for (Map.Entry<String, byte[]> file : files.entrySet()) add(zip, file.getKey(), file.getValue());
+      for (Map.Entry<String, byte[]> file : files.entrySet())
+        add(zip, file.getKey(), file.getValue());
       if (disks.isPresent())
-        add(zip, DISKS, String.join("\n", new TreeSet<>(disks.get())).getBytes(StandardCharsets.UTF_8));
+        add(
+            zip,
+            DISKS,
+            String.join("\n", new TreeSet<>(disks.get())).getBytes(StandardCharsets.UTF_8));
     }
     if (xml.length > XML_BYTES || out.size() > SIZE_BYTES)
       throw new CannotFreezeException(

@@ -1,20 +1,21 @@
 package io.backstay.host.vm;
 
-import java.util.TreeMap;
-import java.util.HashSet;
-import java.util.HashMap;
-import java.util.Set;
-import io.backstay.model.Names;
-import java.util.ArrayList;
 import io.backstay.model.MachineVolumes;
+import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
-import java.util.Collection;
-import java.util.Optional;
-import java.util.Map;
+import io.backstay.model.VmDisk;
 import io.backstay.wire.MachineFacts;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.model.VmDisk;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
 /**
  * Decides which virtual machines of this host are backed up, and into which volumes (rule V14). A
  * pure function of what libvirt, the operators and the catalog say.
@@ -42,7 +43,8 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
       String prefix =
           volumes
               .map(MachineVolumes::prefix)
-              .orElse(taken.contains(prefixes.getFirst()) ? prefixes.getLast() : prefixes.getFirst());
+              .orElse(
+                  taken.contains(prefixes.getFirst()) ? prefixes.getLast() : prefixes.getFirst());
       Optional<MachineSettings.Choice> choice = choice(machine, volumes);
       if (choice.filter(MachineSettings.Choice::included).isPresent()) taken.add(prefix);
       facts.add(facts(seen, prefix, choice, byName));
@@ -75,7 +77,8 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
     return present.stream().filter(seen -> seen.machine().uuid().equals(uuid)).findFirst();
   }
 
-  Optional<MachineSettings.Choice> choice(VirtualMachine machine, Optional<MachineVolumes> volumes) {
+  Optional<MachineSettings.Choice> choice(
+      VirtualMachine machine, Optional<MachineVolumes> volumes) {
     return settings
         .choice(machine.uuid())
         .or(() -> volumes.flatMap(one -> settings.choice(one.uuid())))
@@ -85,7 +88,8 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
                 .filter(MachineSettings.Choice::included)
                 // The host's scratch settings are not copied, so that later changes apply too.
                 .map(all ->
-                    new MachineSettings.Choice("", true, Set.of(), all.archives(), Optional.empty(), Optional.empty())))
+                    new MachineSettings.Choice(
+                        "", true, Set.of(), all.archives(), Optional.empty(), Optional.empty())))
         .map(choice -> choice.named(machine.name()));
   }
 
@@ -116,12 +120,16 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
         machine.uuid(),
         machine.isRunning(),
         choice
-            .map(one -> one.included() ? MachineFacts.Coverage.INCLUDED : MachineFacts.Coverage.EXCLUDED)
+            .map(one ->
+                one.included() ? MachineFacts.Coverage.INCLUDED : MachineFacts.Coverage.EXCLUDED)
             .orElse(MachineFacts.Coverage.UNDECIDED),
         prefix,
         choice.map(MachineSettings.Choice::archives).orElse(List.of()),
         disks,
-        seen.accessories().words(), seen.accessories().omissions().stream().filter(one -> !excluded.contains(one.part())).toList(),
+        seen.accessories().words(),
+        seen.accessories().omissions().stream()
+            .filter(one -> !excluded.contains(one.part()))
+            .toList(),
         Optional.ofNullable(settings.shortages().get(machine.uuid())),
         Optional.ofNullable(settings.rehearsals().get(prefix)));
   }
@@ -136,7 +144,8 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
     Map<String, ReportedProblem> troubles = new TreeMap<>();
     for (ProtectionRecord record : own) {
       Optional<String> uuid =
-          Optional.ofNullable(machines.get(MachineVolumes.prefixOf(record.volume()))).map(MachineVolumes::uuid);
+          Optional.ofNullable(machines.get(MachineVolumes.prefixOf(record.volume())))
+              .map(MachineVolumes::uuid);
       VmDisk.at(record.device())
           .flatMap(disk -> trouble(disk, uuid))
           .ifPresent(trouble -> troubles.put(record.volume(), trouble));
@@ -152,13 +161,16 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
     Optional<MachineSettings.Choice> choice = settings.choice(uuid);
     if (choice.filter(one -> !one.included() || one.excluded().contains(disk.target())).isPresent())
       return detached("an operator has excluded it");
-    if (current.isEmpty() && choice.isPresent()) return detached("its VM has moved to another host");
-    Optional<VirtualMachine> machine = find(uuid).map(Inventory.Seen::machine).or(() -> successor(uuid));
+    if (current.isEmpty() && choice.isPresent())
+      return detached("its VM has moved to another host");
+    Optional<VirtualMachine> machine =
+        find(uuid).map(Inventory.Seen::machine).or(() -> successor(uuid));
     if (machine.isEmpty())
       return Optional.of(
           new ReportedProblem(
               ReportedProblem.Kind.DEVICE_GONE,
-              "libvirt no longer has the VM " + choice.map(MachineSettings.Choice::name).orElse(uuid)));
+              "libvirt no longer has the VM "
+                  + choice.map(MachineSettings.Choice::name).orElse(uuid)));
     return disk.isDefinition() || machine.get().disk(disk.target()).isPresent()
         ? Optional.empty()
         : detached("%s no longer has disk %s".formatted(machine.get().name(), disk.target()));

@@ -1,7 +1,7 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.VmDisk;
 import io.backstay.host.vm.Libvirt.Described;
+import io.backstay.model.VmDisk;
 import io.backstay.nbd.NbdSource;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.ChangeStamp;
@@ -57,7 +57,14 @@ final class Cut {
    * @param expected the disks that belong to the moment, even if they cannot be read now
    */
   static Cut begin(
-      Libvirt libvirt, MachineSettings settings, Devices files, Time time, String owner, Described described, List<String> targets, Set<String> expected)
+      Libvirt libvirt,
+      MachineSettings settings,
+      Devices files,
+      Time time,
+      String owner,
+      Described described,
+      List<String> targets,
+      Set<String> expected)
       throws IOException {
     VirtualMachine machine = described.machine();
     String id = "%016x".formatted(time.random().nextLong());
@@ -68,10 +75,12 @@ final class Cut {
     if (targets.contains(VmDisk.DEFINITION)) {
       Set<String> excluded = settings.get().excluded(machine.uuid());
       var accessories = Accessories.of(described.current(), libvirt.home(), excluded).read();
-      definition = Optional.of(new Bundle(described.definition(), Optional.of(expected), accessories));
+      definition =
+          Optional.of(new Bundle(described.definition(), Optional.of(expected), accessories));
     }
     FrozenDisks frozen =
-        machine.isRunning() && !disks.isEmpty() ? RunningDisks.freeze(libvirt, settings, owner, machine, disks, id)
+        machine.isRunning() && !disks.isEmpty()
+            ? RunningDisks.freeze(libvirt, settings, owner, machine, disks, id)
             : StoppedDisks.show(libvirt, files, machine, disks);
     // Read the clock after the capture, so that no data in a point is newer than the point's time.
     Instant now = time.now().truncatedTo(ChronoUnit.MILLIS);

@@ -1,12 +1,9 @@
 package io.backstay.host.vm;
 
-import java.util.TreeSet;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
-import io.backstay.model.VmDisk;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.hook.Hooks.Hook;
 import io.backstay.host.vm.Libvirt.Described;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
@@ -16,10 +13,12 @@ import io.backstay.seam.UnusablePathException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The open cuts (point-in-time views) of virtual machines, at most one per VM. The backups of a
@@ -47,7 +46,13 @@ final class Cuts {
 
   private final Map<String, Cut> open = new ConcurrentHashMap<>();
 
-  Cuts(Libvirt libvirt, MachineSettings settings, Devices files, Hooks hooks, Time time, String owner) {
+  Cuts(
+      Libvirt libvirt,
+      MachineSettings settings,
+      Devices files,
+      Hooks hooks,
+      Time time,
+      String owner) {
     this.libvirt = libvirt;
     this.files = files;
     this.hooks = hooks;
@@ -64,7 +69,8 @@ final class Cuts {
    * @param together targets of all disks being backed up, including this one
    */
   FrozenDisk freeze(VmDisk disk, List<String> together) throws IOException {
-    try (var _ = lock(disk.uuid())) { Optional<FrozenDisk> again = again(disk);
+    try (var _ = lock(disk.uuid())) {
+      Optional<FrozenDisk> again = again(disk);
       if (again.isPresent()) return again.get();
       Described described =
           libvirt
@@ -103,7 +109,8 @@ final class Cuts {
     }
   }
 
-  private Cut begin(Described described, List<String> together, Set<String> expected) throws IOException {
+  private Cut begin(Described described, List<String> together, Set<String> expected)
+      throws IOException {
     VirtualMachine machine = described.machine();
     try (var _ = hooks.run(hook -> machine.isRunning() && isOf(machine, hook))) {
       return Cut.begin(libvirt, settings, files, time, owner, described, together, expected);
@@ -147,7 +154,8 @@ final class Cuts {
   }
 
   private void wasRead(Cut cut, VmDisk disk) {
-    try (var _ = lock(disk.uuid())) { cut.wasRead(disk.target());
+    try (var _ = lock(disk.uuid())) {
+      cut.wasRead(disk.target());
       if (cut.isOver()) end(disk.uuid(), cut);
     }
   }

@@ -1,31 +1,21 @@
 package io.backstay.host.vm;
 
-import java.util.TreeMap;
-import java.util.function.Consumer;
-import io.backstay.host.group.OwnDirectory;
-import io.backstay.model.RefusedException;
-import io.backstay.seam.BlockDevice;
 import java.io.IOException;
 import java.io.StringWriter;
-import java.net.URI;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import javax.xml.transform.OutputKeys;
 import javax.xml.transform.Transformer;
 import javax.xml.transform.TransformerException;
 import javax.xml.transform.TransformerFactory;
 import javax.xml.transform.dom.DOMSource;
 import javax.xml.transform.stream.StreamResult;
-import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
 
@@ -321,5 +311,4 @@ record Definition(String xml) {
       throw new IOException("could not write the VM definition", e);
     }
   }
-
 }

@@ -1,38 +1,48 @@
 package io.backstay.host.vm;
 
+import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.w3c.dom.Element;
 import org.w3c.dom.NamedNodeMap;
 import org.w3c.dom.Node;
 import org.w3c.dom.Text;
-import java.util.TreeSet;
-import java.util.ArrayList;
-import java.nio.file.Path;
-import java.util.Set;
-import java.util.SortedSet;
-import java.util.stream.Stream;
-import java.util.Optional;
-import java.util.function.Predicate;
-import java.io.IOException;
-import java.util.regex.Pattern;
-import org.w3c.dom.Element;
-import java.util.List;
+
 /**
- * What a definition needs from the host on which it is restored (rules V12 and V13). libvirt runs as
- * root and does what a definition says, so a definition from a compromised host could take over
+ * What a definition needs from the host on which it is restored (rules V12 and V13). libvirt runs
+ * as root and does what a definition says, so a definition from a compromised host could take over
  * this one.
  */
 final class HostNeeds {
   private static final Set<String> COMMENTS = Set.of("title", "description", "metadata");
   private static final Set<String> HOST_DEVICES =
-      Set.of("hostdev", "filesystem", "redirdev", "smartcard", "shmem", "lease", "script", "downscript");
+      Set.of(
+          "hostdev",
+          "filesystem",
+          "redirdev",
+          "smartcard",
+          "shmem",
+          "lease",
+          "script",
+          "downscript");
   private static final Set<String> PATH_ATTRIBUTES = Set.of("path", "file", "dev", "dir", "socket");
 
   /** Elements whose attribute {@code dev} names a device of the guest. */
   private static final Set<String> GUEST_DEVICES = Set.of("target", "boot", "guest");
 
   /** Elements whose text is for the guest, and may contain slashes. */
-  private static final Set<String> PLAIN_TEXTS = Set.of("entry", "cmdline", "partition", "product", "vendor");
+  private static final Set<String> PLAIN_TEXTS =
+      Set.of("entry", "cmdline", "partition", "product", "vendor");
 
   private static final Pattern EMULATOR =
       Pattern.compile("/usr/(s?bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)");
@@ -59,7 +69,8 @@ final class HostNeeds {
 
   private static void collect(Element element, Predicate<String> ours, Set<String> found)
       throws IOException {
-    if (isHostDevice(element, ours) || paths(element).anyMatch(ours.negate().and(path -> !isHarmless(element, path)))) {
+    if (isHostDevice(element, ours)
+        || paths(element).anyMatch(ours.negate().and(path -> !isHarmless(element, path)))) {
       String piece = Definition.text(element).replaceAll(">\\s+<", "><").replace('"', '\'');
       found.add(element.getParentNode().getNodeName() + ": " + piece);
     } else for (Element child : children(element)) collect(child, ours, found);
@@ -76,7 +87,9 @@ final class HostNeeds {
       case "source" ->
           Set.of("disk", "backingStore", "nvram").contains(element.getParentNode().getNodeName())
               && !element.hasAttribute("file")
-              && (element.hasAttribute("protocol") || element.hasAttribute("pool") || element.hasAttribute("type"))
+              && (element.hasAttribute("protocol")
+                  || element.hasAttribute("pool")
+                  || element.hasAttribute("type"))
               && !isOurSocket(element, ours);
       default -> HOST_DEVICES.contains(name) || name.contains(":") || element.hasAttribute("xmlns");
     };
@@ -93,7 +106,8 @@ final class HostNeeds {
     for (int i = 0; i < attributes.getLength(); i++) {
       Node attribute = attributes.item(i);
       String name = attribute.getNodeName();
-      boolean isPath = PATH_ATTRIBUTES.contains(name) && !GUEST_DEVICES.contains(element.getTagName());
+      boolean isPath =
+          PATH_ATTRIBUTES.contains(name) && !GUEST_DEVICES.contains(element.getTagName());
       if (isPath || attribute.getNodeValue().contains("/") && !name.equals("passwd"))
         paths.add(attribute.getNodeValue());
     }
@@ -108,8 +122,10 @@ final class HostNeeds {
   private static boolean isHarmless(Element element, String path) {
     return switch (element.getTagName()) {
       case "emulator" -> EMULATOR.matcher(path).matches();
-      case "loader" -> FIRMWARE.matcher(path).matches() && !element.getAttribute("readonly").equals("no");
-      case "nvram" -> FIRMWARE.matcher(path).matches() && !element.getTextContent().strip().equals(path);
+      case "loader" ->
+          FIRMWARE.matcher(path).matches() && !element.getAttribute("readonly").equals("no");
+      case "nvram" ->
+          FIRMWARE.matcher(path).matches() && !element.getTextContent().strip().equals(path);
       case "backend" -> path.equals("/dev/urandom") || path.equals("/dev/random");
       default -> false;
     };
@@ -160,10 +176,12 @@ final class HostNeeds {
             .filter(path -> EMULATOR.matcher(path).matches() && Files.exists(Path.of(path)))
             .findFirst();
     String type = domain.getAttribute("type");
-    if (machine.isEmpty() || emulator.isEmpty() || libvirt.supports(type, emulator.get(), machine.get()))
-      return Optional.empty();
+    if (machine.isEmpty()
+        || emulator.isEmpty()
+        || libvirt.supports(type, emulator.get(), machine.get())) return Optional.empty();
     return Optional.of(
-        "the machine type %s with domain type '%s' (see 'virsh domcapabilities')".formatted(machine.get(), type));
+        "the machine type %s with domain type '%s' (see 'virsh domcapabilities')"
+            .formatted(machine.get(), type));
   }
 
   /** The guest's memory. libvirt always writes it in KiB. */

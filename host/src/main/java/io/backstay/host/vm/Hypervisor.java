@@ -1,40 +1,45 @@
 package io.backstay.host.vm;
 
-import java.nio.file.Files;
-import io.backstay.model.Refusal;
-import java.util.Set;
-import java.util.stream.Stream;
-import io.backstay.model.RefusalCode;
-import io.backstay.host.hook.Hooks;
-import java.util.ArrayList;
-import io.backstay.wire.Cbor;
-import java.util.Optional;
-import java.util.TreeSet;
-import io.backstay.seam.CannotFreezeException;
-import io.backstay.wire.MachineFacts;
-import io.backstay.seam.Time;
 import io.backstay.device.Tools;
-import io.backstay.wire.ReportedProblem;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.function.Supplier;
-import io.backstay.wire.MachineCommand;
-import io.backstay.model.VmDisk;
-import java.util.List;
+import io.backstay.host.hook.Hooks;
 import io.backstay.model.MachineVolumes;
-import io.backstay.wire.Servers;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.VmDisk;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.Devices;
+import io.backstay.seam.Time;
 import io.backstay.server.GrantCheck;
 import io.backstay.storage.MachineHost;
-import io.backstay.seam.Devices;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ProtectionRecord;
-import java.util.Collection;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.Servers;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.Tags;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
 /**
  * The virtual machines of a storage server's host. Only this server calls libvirt, so commands work
- * from any machine (rule V13). {@link Coverage} decides what is backed up, {@link Cuts} captures the
- * moments, and {@link Restores} brings VMs back.
+ * from any machine (rule V13). {@link Coverage} decides what is backed up, {@link Cuts} captures
+ * the moments, and {@link Restores} brings VMs back.
  */
 public final class Hypervisor implements MachineHost {
   /**
@@ -81,6 +86,38 @@ public final class Hypervisor implements MachineHost {
   }
 
   @Override
+  public Runnable measure(MeterRegistry registry) {
+    MultiGauge shortages =
+        MultiGauge.builder("backstay.vm.scratch.failures")
+            .description("consecutive backups of the VM that ran out of scratch space")
+            .register(registry);
+    MultiGauge drills =
+        MultiGauge.builder("backstay.vm.drill.time")
+            .description("time of the VM's last restore drill on this host")
+            .baseUnit("seconds")
+            .register(registry);
+    return () -> {
+      MachineSettings.Content all = settings.get();
+      List<MultiGauge.Row<?>> failures = new ArrayList<>();
+      List<MultiGauge.Row<?>> times = new ArrayList<>();
+      for (MachineVolumes machine : MachineVolumes.in(own.get()).values()) {
+        Tags vm = Tags.of("vm", machine.prefix());
+        var shortage = Optional.ofNullable(all.shortages().get(machine.uuid()));
+        failures.add(
+            MultiGauge.Row.of(vm, shortage.map(MachineFacts.ScratchShortage::failures).orElse(0)));
+        Optional.ofNullable(all.rehearsals().get(machine.prefix()))
+            .ifPresent(last ->
+                times.add(
+                    MultiGauge.Row.of(
+                        vm.and("outcome", last.outcome().name().toLowerCase(Locale.ROOT)),
+                        last.time().getEpochSecond())));
+      }
+      shortages.register(failures, true);
+      drills.register(times, true);
+    };
+  }
+
+  @Override
   public void stop() {
     restores.stop();
   }
@@ -96,13 +133,16 @@ public final class Hypervisor implements MachineHost {
       case MachineCommand.ExcludeMachine exclude -> {
         settings.update(all -> {
           String key = exclude.uuid().orElse(MachineSettings.ALL);
-          var before = all.choice(key).orElse(MachineSettings.Choice.INCLUDED.named(exclude.name()));
+          var before =
+              all.choice(key).orElse(MachineSettings.Choice.INCLUDED.named(exclude.name()));
           all.choices().put(key, before.including(false));
         });
         yield new Reply.Done();
       }
-      case MachineCommand.PreviewMachine preview -> new Reply.MachinePlanned(restores.preview(preview));
-      case MachineCommand.PrepareMachine prepare -> new Reply.MachinePlanned(restores.prepare(prepare));
+      case MachineCommand.PreviewMachine preview ->
+          new Reply.MachinePlanned(restores.preview(preview));
+      case MachineCommand.PrepareMachine prepare ->
+          new Reply.MachinePlanned(restores.prepare(prepare));
       case MachineCommand.LaunchMachine launch -> restores.launch(launch.run());
       case MachineCommand.AbandonMachine abandon -> {
         restores.abandon(abandon.run());
@@ -114,12 +154,12 @@ public final class Hypervisor implements MachineHost {
   private Reply.Machines list(MachineCommand.ListMachines list)
       throws IOException, InterruptedException {
     if (!libvirt.tools().has(Libvirt.PROGRAM))
-      return new Reply.Machines(List.of(), List.of(), Optional.of("virsh is not installed"), false);
+      return Reply.Machines.unknown("virsh is not installed", false, List.of());
     Coverage coverage;
     try {
       coverage = coverage(list.fresh() ? inventory.fresh() : inventory.recent());
     } catch (IOException e) {
-      return new Reply.Machines(List.of(), List.of(), Optional.of(String.valueOf(e.getMessage())), true);
+      return Reply.Machines.unknown(String.valueOf(e.getMessage()), true, restores.launched());
     }
     Collection<ProtectionRecord> records = records();
     remember(coverage, MachineVolumes.in(records).values());
@@ -128,7 +168,8 @@ public final class Hypervisor implements MachineHost {
             .filter(one -> one.getValue().kind() == ReportedProblem.Kind.DETACHED)
             .map(Map.Entry::getKey)
             .toList();
-    return new Reply.Machines(coverage.facts(records), detached, Optional.empty(), true);
+    return new Reply.Machines(
+        coverage.facts(records), detached, Optional.empty(), true, restores.launched());
   }
 
   private Coverage coverage(List<Inventory.Seen> present) {
@@ -167,13 +208,15 @@ public final class Hypervisor implements MachineHost {
   private boolean isApproved(String volume, String path) throws IOException, InterruptedException {
     Optional<VmDisk> disk = VmDisk.at(path);
     if (disk.isEmpty()) return restores.expects(volume, path);
-    return wants(inventory.recent(), volume, disk.get()) || wants(inventory.fresh(), volume, disk.get());
+    return wants(inventory.recent(), volume, disk.get())
+        || wants(inventory.fresh(), volume, disk.get());
   }
 
   private boolean wants(List<Inventory.Seen> present, String volume, VmDisk disk)
       throws IOException, InterruptedException {
     return coverage(present).facts(records()).stream()
-        .filter(vm -> vm.uuid().equals(disk.uuid()) && vm.coverage() == MachineFacts.Coverage.INCLUDED)
+        .filter(
+            vm -> vm.uuid().equals(disk.uuid()) && vm.coverage() == MachineFacts.Coverage.INCLUDED)
         .filter(vm -> volume.equals(MachineVolumes.volume(vm.prefix(), disk.target())))
         .anyMatch(vm -> disk.isDefinition() || vm.wanted().contains(disk));
   }
@@ -183,7 +226,8 @@ public final class Hypervisor implements MachineHost {
       throws RefusedException, IOException, InterruptedException {
     if (wanted.scratch().isPresent()) requireScratch(Path.of(wanted.scratch().get()));
     String key = wanted.uuid().orElse(MachineSettings.ALL);
-    MachineSettings.Choice before = settings.get().choice(key).orElse(MachineSettings.Choice.INCLUDED);
+    MachineSettings.Choice before =
+        settings.get().choice(key).orElse(MachineSettings.Choice.INCLUDED);
     Set<String> excluded = new TreeSet<>(wanted.excluded());
     List<String> warnings = new ArrayList<>();
     if (wanted.uuid().isPresent()) {
@@ -191,7 +235,9 @@ public final class Hypervisor implements MachineHost {
       Inventory.Seen seen =
           coverage
               .find(key)
-              .orElseThrow(() -> new RefusedException(RefusalCode.NOT_FOUND, "libvirt no longer has the VM " + key));
+              .orElseThrow(() ->
+                  new RefusedException(
+                      RefusalCode.NOT_FOUND, "libvirt no longer has the VM " + key));
       VirtualMachine machine = seen.machine();
       before =
           coverage
@@ -209,7 +255,9 @@ public final class Hypervisor implements MachineHost {
             excluded,
             wanted.archives().isEmpty() ? before.archives() : wanted.archives(),
             wanted.scratch().isPresent() ? wanted.scratch() : before.scratch(),
-            wanted.scratchBytesMax().isPresent() ? wanted.scratchBytesMax() : before.scratchBytesMax());
+            wanted.scratchBytesMax().isPresent()
+                ? wanted.scratchBytesMax()
+                : before.scratchBytesMax());
     settings.update(all -> all.choices().put(key, choice));
     return warnings;
   }
@@ -238,7 +286,9 @@ public final class Hypervisor implements MachineHost {
             .findFirst();
     if (unknown.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.BAD_INPUT, "%s has no disk or part '%s'".formatted(seen.machine().name(), unknown.get()))
+        Refusal.of(
+                RefusalCode.BAD_INPUT,
+                "%s has no disk or part '%s'".formatted(seen.machine().name(), unknown.get()))
             .found("its writable disks are " + String.join(", ", disks))
             .next("see: backstay vm list"));
   }
@@ -257,7 +307,8 @@ public final class Hypervisor implements MachineHost {
     try {
       StoppedDisks.examine(libvirt, machine, disk);
     } catch (CannotFreezeException e) {
-      if (!machine.isRunning()) throw unreadable(machine, e.getMessage(), e.next() + "; " + leaveOut);
+      if (!machine.isRunning())
+        throw unreadable(machine, e.getMessage(), e.next() + "; " + leaveOut);
       warnings.add("backups will fail while the VM is off. " + e.getMessage());
     }
     return warnings;
@@ -278,7 +329,8 @@ public final class Hypervisor implements MachineHost {
       Scratch.allocate(libvirt, trial, 1);
     } catch (IOException e) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.UNUSABLE_PATH, "space cannot be allocated in advance in " + directory)
+          Refusal.of(
+                  RefusalCode.UNUSABLE_PATH, "space cannot be allocated in advance in " + directory)
               .found(String.valueOf(e.getMessage()))
               .next("use --scratch with a directory on ext4, XFS or btrfs"));
     } finally {

@@ -1,26 +1,26 @@
 package io.backstay.host.vm;
 
-import io.backstay.wire.MachineFacts;
+import io.backstay.model.Names;
+import io.backstay.model.VmDisk;
+import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
-import java.util.HashMap;
-import io.backstay.model.VmDisk;
-import io.backstay.model.Names;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.List;
-import java.time.Duration;
-import java.util.Optional;
-import java.util.concurrent.atomic.AtomicReference;
 import java.io.IOException;
-import java.util.LinkedHashMap;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
-import io.backstay.seam.CannotFreezeException;
-import java.util.function.Predicate;
-import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+
 /**
  * The virtual machines of this host. Status requests come often and must not wait for libvirt, so
  * they share a recent listing. Such a listing never talks to a QEMU process, so a VM that hangs
@@ -46,7 +46,8 @@ final class Inventory {
       Map<String, String> problems,
       Accessories accessories) {}
 
-  private record Listing(List<Seen> machines, Optional<IOException> failure, long validUntilNanos) {}
+  private record Listing(
+      List<Seen> machines, Optional<IOException> failure, long validUntilNanos) {}
 
   private record Refresh(Gate done, long beganNanos) {}
 
@@ -90,7 +91,10 @@ final class Inventory {
           try {
             list(machine -> !machine.isRunning());
           } catch (IOException | RuntimeException e) {
-            last = Optional.of(new Listing(List.of(), Optional.of(new IOException(e.getMessage(), e)), time.nanos()));
+            last =
+                Optional.of(
+                    new Listing(
+                        List.of(), Optional.of(new IOException(e.getMessage(), e)), time.nanos()));
           } finally {
             refresh.set(null);
             mine.done().open();
@@ -141,12 +145,11 @@ final class Inventory {
       problem(machine, disk, size).ifPresent(problem -> problems.put(disk.target(), problem));
     }
     Set<String> excluded = settings.get().excluded(machine.uuid());
-    return new Seen(
-        machine, sizes, problems, Accessories.of(definition, libvirt.home(), excluded));
+    return new Seen(machine, sizes, problems, Accessories.of(definition, libvirt.home(), excluded));
   }
 
-  private Optional<String> problem(VirtualMachine machine, VirtualMachine.Disk disk, Optional<Long> size)
-      throws IOException {
+  private Optional<String> problem(
+      VirtualMachine machine, VirtualMachine.Disk disk, Optional<Long> size) throws IOException {
     String named = "disk %s of VM %s".formatted(disk.target(), machine.name());
     if (!Names.isTarget(disk.target()))
       return Optional.of(named + " has a kind of target name that Backstay does not know");
@@ -156,7 +159,8 @@ final class Inventory {
               .formatted(named, size.get()));
     if (!machine.isRunning()) {
       if (disk.obstacle().isPresent())
-        return Optional.of("%s cannot be read while the VM is off: %s".formatted(named, disk.obstacle().get()));
+        return Optional.of(
+            "%s cannot be read while the VM is off: %s".formatted(named, disk.obstacle().get()));
       if (size.isEmpty() && !Files.exists(Path.of(disk.source().orElseThrow())))
         return Optional.of("cannot open %s: %s is missing".formatted(named, disk.source().get()));
     }

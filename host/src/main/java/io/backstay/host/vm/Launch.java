@@ -1,35 +1,36 @@
 package io.backstay.host.vm;
 
-import java.util.Comparator;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.Files;
-import org.slf4j.LoggerFactory;
-import io.backstay.nbd.WriteCache;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.LinkOption;
-import java.nio.channels.FileChannel;
-import java.io.RandomAccessFile;
+import io.backstay.device.SmallFile;
+import io.backstay.model.MachineOrder;
+import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.model.VmDisk;
+import io.backstay.nbd.NbdListener;
+import io.backstay.nbd.WriteCache;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.MachinePreview;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.URLEncoder;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
-import io.backstay.model.MachineOrder;
-import java.net.URLEncoder;
-import io.backstay.model.VmDisk;
-import io.backstay.wire.Cbor;
-import io.backstay.device.SmallFile;
-import io.backstay.wire.MachineFacts;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.Path;
-import io.backstay.wire.MachinePreview;
-import java.util.Optional;
-import io.backstay.model.Refusal;
-import java.util.Map;
 import org.slf4j.Logger;
-import io.backstay.nbd.NbdListener;
-import java.io.IOException;
-import java.time.Duration;
-import java.util.Set;
-import java.nio.file.attribute.PosixFilePermission;
+import org.slf4j.LoggerFactory;
+
 /**
  * Takes a restore from the phase DEFINING to its end, on its own thread. Every step can be repeated
  * after a crash.
@@ -92,7 +93,8 @@ final class Launch {
       trouble = Optional.empty();
     } catch (IOException | RuntimeException e) {
       Optional<String> now = Optional.of(String.valueOf(e.getMessage()));
-      if (!now.equals(trouble)) LOG.warn("the restore of {} will be retried", job.preview().vm(), e);
+      if (!now.equals(trouble))
+        LOG.warn("the restore of {} will be retried", job.preview().vm(), e);
       trouble = now;
     }
     return job.phase().isOver();
@@ -107,7 +109,8 @@ final class Launch {
     Definition definition = job.definition(bundle, present, _ -> {});
     try {
       if (!wasDefined) {
-        if (present.isPresent() && isRunning()) throw new IOException("somebody has started the VM");
+        if (present.isPresent() && isRunning())
+          throw new IOException("somebody has started the VM");
         createFiles(bundle, present);
         if (job.isRehearsal()) libvirt.create(definition);
         else libvirt.define(definition);
@@ -160,11 +163,25 @@ final class Launch {
     Path socket = job.files().socket(disk.target());
     String below =
         "nbd+unix:///%s?socket=%s"
-            .formatted(socket.getFileName(), URLEncoder.encode(socket.toString(), StandardCharsets.UTF_8).replace("+", "%20"));
+            .formatted(
+                socket.getFileName(),
+                URLEncoder.encode(socket.toString(), StandardCharsets.UTF_8).replace("+", "%20"));
     Files.deleteIfExists(file);
     Files.createFile(file, OWNER_ONLY);
     String size = job.sizes().get(disk.target()).toString();
-    libvirt.run("qemu-img", "create", "-q", "-f", "qcow2", "-u", "-F", "raw", "-b", below, disk.path(), size);
+    libvirt.run(
+        "qemu-img",
+        "create",
+        "-q",
+        "-f",
+        "qcow2",
+        "-u",
+        "-F",
+        "raw",
+        "-b",
+        below,
+        disk.path(),
+        size);
     sync(file);
   }
 
@@ -186,7 +203,8 @@ final class Launch {
     for (Map.Entry<String, byte[]> one : state.entrySet()) {
       Path file = directory.resolve(one.getKey());
       Files.createDirectories(
-          file.getParent(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx--x--x")));
+          file.getParent(),
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx--x--x")));
       SmallFile.replace(file, one.getValue());
     }
     sync(directory);
@@ -212,7 +230,8 @@ final class Launch {
   }
 
   /** Leaves the VM as it was. Disks that were copied in full are kept, because that takes long. */
-  private void rollBack(Bundle bundle, Definition definition, IOException cause) throws IOException {
+  private void rollBack(Bundle bundle, Definition definition, IOException cause)
+      throws IOException {
     boolean hadFormer = job.preview().former().isPresent();
     if (isDefined()) {
       if (hadFormer) libvirt.define(new Definition(Files.readString(job.files().former())));
@@ -233,7 +252,9 @@ final class Launch {
     }
     if (job.isRehearsal()) job = job.with(new Rehearsing(ground, job).notStarted());
     fail(
-        Refusal.of(RefusalCode.OTHER, "the restored VM could not be " + (job.order().start() ? "started" : "defined"))
+        Refusal.of(
+                RefusalCode.OTHER,
+                "the restored VM could not be " + (job.order().start() ? "started" : "defined"))
             .attempted("restore " + job.preview().vm())
             .found(String.valueOf(cause.getMessage()))
             .next(next));
@@ -247,7 +268,8 @@ final class Launch {
       Optional<Libvirt.User> qemu = libvirt.qemuUser();
       Path socket = job.files().socket(disk.target());
       String name = socket.getFileName().toString();
-      var borrowed = new BorrowedDisk(ground.self().servers(), job.access(), disk, name, ground.time());
+      var borrowed =
+          new BorrowedDisk(ground.self().servers(), job.access(), disk, name, ground.time());
       restores.nbd().add(borrowed, WriteCache.DURABLE);
       try {
         served.put(disk.target(), new Served(borrowed, restores.nbd().listenUnix(socket, name)));
@@ -303,7 +325,9 @@ final class Launch {
   /** The evidence that the archive is no longer needed: the file itself names no backing file. */
   private boolean isWhole(MachinePreview.Disk disk) throws IOException {
     if (!Files.exists(Path.of(disk.path()))) return false;
-    String info = libvirt.run("qemu-img", "info", "--force-share", "--output=json", "-f", "qcow2", disk.path());
+    String info =
+        libvirt.run(
+            "qemu-img", "info", "--force-share", "--output=json", "-f", "qcow2", disk.path());
     return !Cbor.json().readTree(info).has("backing-filename");
   }
 
@@ -318,10 +342,14 @@ final class Launch {
 
   private void abandoned(MachinePreview.Disk disk) throws IOException {
     fail(
-        Refusal.of(RefusalCode.TARGET_CHANGED, "the VM or its disk was removed before all data had arrived")
+        Refusal.of(
+                RefusalCode.TARGET_CHANGED,
+                "the VM or its disk was removed before all data had arrived")
             .attempted("restore " + job.preview().vm())
             .found(disk.path() + " is incomplete")
-            .next("delete the files %s/%s-*, and restore the VM again".formatted(job.files().directory(), job.files().stem())));
+            .next(
+                "delete the files %s/%s-*, and restore the VM again"
+                    .formatted(job.files().directory(), job.files().stem())));
   }
 
   // ---- rehearsing
@@ -359,7 +387,9 @@ final class Launch {
     withdraw();
     job.files().deleteHidden();
     if (job.rehearsal().isPresent())
-      ground.settings().update(all -> all.rehearsals().put(job.order().prefix(), job.rehearsal().get()));
+      ground
+          .settings()
+          .update(all -> all.rehearsals().put(job.order().prefix(), job.rehearsal().get()));
   }
 
   /** The next process continues the job. */

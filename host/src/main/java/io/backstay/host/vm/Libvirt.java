@@ -1,12 +1,9 @@
 package io.backstay.host.vm;
 
-import java.util.stream.Stream;
-import java.time.Duration;
-import java.util.HashMap;
-import io.backstay.model.VmDisk;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import io.backstay.device.Tools;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.UnusablePathException;
 import io.backstay.wire.Cbor;
@@ -14,13 +11,16 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Calls libvirt through {@code virsh}, because its Java library does not support backups. It
@@ -37,7 +37,8 @@ public final class Libvirt {
   /** A call to a VM whose QEMU hangs would otherwise never return. */
   static final Duration PATIENCE = Duration.ofMinutes(2);
 
-  private static final Pattern QEMU_USER = Pattern.compile("<model>dac</model>[^+]*\\+(\\d+):\\+(\\d+)");
+  private static final Pattern QEMU_USER =
+      Pattern.compile("<model>dac</model>[^+]*\\+(\\d+):\\+(\\d+)");
   private static final Pattern POSITION = Pattern.compile("\\bcur=(\\d+)");
   private static final Pattern HAS_READ = Pattern.compile("\\.rd\\.reqs=[1-9]");
   private static final Pattern NUMBER = Pattern.compile("\\d+");
@@ -75,9 +76,12 @@ public final class Libvirt {
   private List<String> each(List<String> commands, Duration patience) throws IOException {
     if (commands.isEmpty()) return List.of();
     // The last command fails if libvirt has gone away, so that this is not taken for a missing VM.
-    String line = String.join(";echo %s;".formatted(NEXT), commands) + ";echo %s;hostname".formatted(NEXT);
+    String line =
+        String.join(";echo %s;".formatted(NEXT), commands) + ";echo %s;hostname".formatted(NEXT);
     List<String> said =
-        Stream.of(virsh(patience, line).split("(?m)^" + NEXT + "$", -1)).map(String::strip).toList();
+        Stream.of(virsh(patience, line).split("(?m)^" + NEXT + "$", -1))
+            .map(String::strip)
+            .toList();
     if (said.size() != commands.size() + 1) throw new IOException("virsh omitted some answers");
     return said.subList(0, commands.size());
   }
@@ -85,7 +89,11 @@ public final class Libvirt {
   /** The sizes in bytes of those disks that libvirt can open. */
   Map<VmDisk, Long> sizes(List<VmDisk> disks, Duration patience) throws IOException {
     List<String> said =
-        each(disks.stream().map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target())).toList(), patience);
+        each(
+            disks.stream()
+                .map(one -> "domblkinfo %s %s".formatted(one.uuid(), one.target()))
+                .toList(),
+            patience);
     Map<VmDisk, Long> sizes = new HashMap<>();
     for (int i = 0; i < disks.size(); i++) {
       Matcher capacity = NUMBER.matcher(said.get(i));
@@ -369,7 +377,10 @@ public final class Libvirt {
   /** Whether this host's QEMU has the machine type. libvirt runs the emulator to find out. */
   boolean supports(String type, String emulator, String machine) throws InterruptedIOException {
     return succeeds(
-        "domcapabilities", "--virttype=" + type, "--emulatorbin=" + emulator, "--machine=" + machine);
+        "domcapabilities",
+        "--virttype=" + type,
+        "--emulatorbin=" + emulator,
+        "--machine=" + machine);
   }
 
   record User(int uid, int gid) {}

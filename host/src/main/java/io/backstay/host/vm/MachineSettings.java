@@ -1,25 +1,26 @@
 package io.backstay.host.vm;
 
+import io.backstay.device.SmallFile;
 import io.backstay.seam.Guard;
-import java.util.Optional;
-import java.util.function.Function;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MachineFacts;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.Cbor;
-import org.slf4j.LoggerFactory;
 import java.util.List;
-import java.util.function.Consumer;
-import java.io.IOException;
-import java.util.TreeMap;
-import io.backstay.device.SmallFile;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * What operators have decided about the virtual machines on this host, and the outcomes that {@code
- * doctor} reports. If the file is lost, existing volumes are still backed up; new disks and VMs then
- * become findings until an operator adds them.
+ * doctor} reports. If the file is lost, existing volumes are still backed up; new disks and VMs
+ * then become findings until an operator adds them.
  */
 final class MachineSettings {
   private static final Logger LOG = LoggerFactory.getLogger(MachineSettings.class);
@@ -57,7 +58,8 @@ final class MachineSettings {
       Map<String, MachineFacts.ScratchShortage> shortages,
       Map<String, MachineFacts.Rehearsal> rehearsals) {
     Content copy() {
-      return new Content(new TreeMap<>(choices), new TreeMap<>(shortages), new TreeMap<>(rehearsals));
+      return new Content(
+          new TreeMap<>(choices), new TreeMap<>(shortages), new TreeMap<>(rehearsals));
     }
 
     Optional<Choice> choice(String uuid) {

@@ -1,36 +1,37 @@
 package io.backstay.host.vm;
 
-import java.time.temporal.ChronoUnit;
-import io.backstay.wire.BorrowCommand;
-import java.util.TreeSet;
-import io.backstay.wire.Reply;
-import java.util.ArrayList;
-import io.backstay.wire.UnreachableException;
+import io.backstay.model.MachineOrder;
+import io.backstay.model.MachineVolumes;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
-import java.util.TreeMap;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import java.util.stream.Stream;
-import io.backstay.model.RefusalCode;
-import io.backstay.model.VmDisk;
-import java.util.Optional;
-import io.backstay.wire.Command;
-import java.util.List;
-import java.util.NavigableMap;
-import java.util.Set;
-import io.backstay.seam.Time;
-import io.backstay.model.RefusedException;
-import io.backstay.model.ProtectionRecord;
-import io.backstay.wire.MachinePreview;
-import io.backstay.model.Point;
-import java.time.Instant;
-import java.util.Map;
-import io.backstay.model.MachineOrder;
-import java.io.IOException;
-import io.backstay.model.MachineVolumes;
-import io.backstay.wire.Servers;
 import io.backstay.model.Signed;
+import io.backstay.model.VmDisk;
+import io.backstay.seam.Time;
+import io.backstay.wire.BorrowCommand;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
 /**
  * The backup moments of one virtual machine, at all archives that respond (rule V13). Points belong
  * to the same moment if they have the same time.
@@ -43,7 +44,8 @@ final class Moments {
    * @param disks the disks that have a point, without their paths
    * @param warnings for people
    */
-  record Moment(Instant time, Bundle bundle, List<MachinePreview.Disk> disks, List<String> warnings) {}
+  record Moment(
+      Instant time, Bundle bundle, List<MachinePreview.Disk> disks, List<String> warnings) {}
 
   private record Found(long sizeBytes, List<MachinePreview.Copy> copies) {}
 
@@ -68,15 +70,18 @@ final class Moments {
    * The newest moment that has all disks of its own definition. The definition's point may be older
    * than those of the disks, because it is not backed up again when one disk's backup is repeated.
    */
-  Moment newestComplete(CatalogView view) throws RefusedException, IOException, InterruptedException {
+  Moment newestComplete(CatalogView view)
+      throws RefusedException, IOException, InterruptedException {
     for (ServerRecord archive : view.servers(Role.ARCHIVE))
-      if (order.lost().equals(Optional.of(archive.node()))) silent.put(archive.name(), "its host is lost");
+      if (order.lost().equals(Optional.of(archive.node())))
+        silent.put(archive.name(), "its host is lost");
     NavigableMap<Instant, Found> definitions = points(volumes.definition());
     NavigableMap<Instant, Map<String, Found>> moments = new TreeMap<>();
     for (Map.Entry<String, ProtectionRecord> disk : volumes.disks().entrySet())
       if (!order.without().contains(disk.getKey()))
         points(disk.getValue())
-            .forEach((at, found) -> moments.computeIfAbsent(at, _ -> new TreeMap<>()).put(disk.getKey(), found));
+            .forEach((at, found) ->
+                moments.computeIfAbsent(at, _ -> new TreeMap<>()).put(disk.getKey(), found));
     Set<String> lacking = new TreeSet<>();
     Map.Entry<Instant, Bundle> read = null;
     int reads = 0;
@@ -97,7 +102,8 @@ final class Moments {
 
   private Set<String> expected(Bundle bundle) throws IOException {
     Set<String> targets = new TreeSet<>(volumes.disks().keySet());
-    targets.retainAll(bundle.definition().machine().disks().stream().map(VirtualMachine.Disk::target).toList());
+    targets.retainAll(
+        bundle.definition().machine().disks().stream().map(VirtualMachine.Disk::target).toList());
     bundle.disks().ifPresent(targets::retainAll);
     targets.removeAll(order.without());
     return targets;
@@ -135,7 +141,9 @@ final class Moments {
     try {
       if (found.sizeBytes() > Bundle.SIZE_BYTES) throw new IOException("it is too large");
       Bundle bundle =
-          Bundle.read(new BorrowedDisk(servers, access, disk(VmDisk.DEFINITION, found), "", time).beginning());
+          Bundle.read(
+              new BorrowedDisk(servers, access, disk(VmDisk.DEFINITION, found), "", time)
+                  .beginning());
       bundle.definition().machine();
       return bundle;
     } catch (UnreachableException e) {
@@ -143,7 +151,8 @@ final class Moments {
     } catch (IOException e) {
       throw new RefusedException(
           Refusal.of(RefusalCode.CORRUPT, "the VM's definition cannot be read from its backup")
-              .attempted("read gid %d of %s".formatted(found.copies().getFirst().gid(), order.volume()))
+              .attempted(
+                  "read gid %d of %s".formatted(found.copies().getFirst().gid(), order.volume()))
               .found(String.valueOf(e.getMessage()))
               .next("choose an earlier moment with --at"));
     }
@@ -156,7 +165,10 @@ final class Moments {
         order
             .archive()
             .map(List::of)
-            .orElse(Stream.concat(Stream.of(record.primary()), record.copies().stream()).distinct().toList());
+            .orElse(
+                Stream.concat(Stream.of(record.primary()), record.copies().stream())
+                    .distinct()
+                    .toList());
     for (String archive : archives)
       for (Point point : points(archive, record.volume()))
         points
@@ -166,20 +178,23 @@ final class Moments {
     return points.headMap(order.at().orElse(Instant.MAX), true);
   }
 
-  private List<Point> points(String archive, String volume) throws RefusedException, InterruptedException {
+  private List<Point> points(String archive, String volume)
+      throws RefusedException, InterruptedException {
     List<Point> points = new ArrayList<>();
     try {
       for (var list = Optional.of(new Command.ListPoints(volume));
           list.isPresent() && !silent.containsKey(archive); ) {
         Reply.Points page =
-            servers.ask(archive, new BorrowCommand.ListBorrowed(access, list.get()), Reply.Points.class);
+            servers.ask(
+                archive, new BorrowCommand.ListBorrowed(access, list.get()), Reply.Points.class);
         points.addAll(page.points());
         list = list.get().next(page);
       }
     } catch (RefusedException e) {
       // An archive that is still starting has the points, and an older moment would be wrong.
       if (e.refusal().code() == RefusalCode.STARTING) throw e;
-      if (e.refusal().code() != RefusalCode.UNKNOWN_VOLUME) silent.put(archive, e.refusal().message());
+      if (e.refusal().code() != RefusalCode.UNKNOWN_VOLUME)
+        silent.put(archive, e.refusal().message());
     } catch (IOException e) {
       silent.put(archive, UnreachableException.reasonOf(e));
     }
@@ -199,6 +214,7 @@ final class Moments {
             .next(
                 lacking.isEmpty()
                     ? "to list the points: backstay point list " + order.volume()
-                    : "to restore the VM without those disks, add --without " + String.join(",", lacking)));
+                    : "to restore the VM without those disks, add --without "
+                        + String.join(",", lacking)));
   }
 }

@@ -1,18 +1,19 @@
 package io.backstay.host.vm;
 
-import java.nio.file.NoSuchFileException;
-import java.util.Map;
+import io.backstay.model.MachineOrder;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import java.nio.file.Files;
-import java.util.Optional;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import io.backstay.model.MachineOrder;
+import java.util.Map;
+import java.util.Optional;
+
 /**
- * The names of the files that a restore creates. Hidden files contain the id of the restore, so they
- * are known to be ours. A visible name is used only after it was found to be free.
+ * The names of the files that a restore creates. Hidden files contain the id of the restore, so
+ * they are known to be ours. A visible name is used only after it was found to be free.
  *
  * @param stem the beginning of the visible names
  */
@@ -81,13 +82,17 @@ record NewFiles(String directory, String stem, String id) {
     if (found.isEmpty() && qemu.isPresent())
       for (Path above = directory.toRealPath(); above != null; above = above.getParent())
         if (!canEnter(qemu.get(), above))
-          found = Optional.of("QEMU runs as user %d, who cannot enter %s".formatted(qemu.get().uid(), above));
+          found =
+              Optional.of(
+                  "QEMU runs as user %d, who cannot enter %s".formatted(qemu.get().uid(), above));
     if (found.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNUSABLE_PATH, "%s cannot hold the files of a VM".formatted(directory))
+        Refusal.of(
+                RefusalCode.UNUSABLE_PATH, "%s cannot hold the files of a VM".formatted(directory))
             .found(found.get())
-            .next("use %s with a directory that QEMU can enter and only the storage server's account can write to"
-                .formatted(option)));
+            .next(
+                "use %s with a directory that QEMU can enter and only the storage server's account can write to"
+                    .formatted(option)));
   }
 
   private static boolean canEnter(Libvirt.User user, Path directory) throws IOException {

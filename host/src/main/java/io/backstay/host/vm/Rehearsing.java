@@ -1,14 +1,15 @@
 package io.backstay.host.vm;
 
-import java.nio.file.Files;
-import org.slf4j.LoggerFactory;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import org.slf4j.Logger;
-import java.time.Duration;
-import java.util.Optional;
 import io.backstay.wire.MachineFacts;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** Decides whether the guest of a rehearsal has booted (rule V17). */
 record Rehearsing(Restores.Ground ground, RestoreJob job) {
   private static final Logger LOG = LoggerFactory.getLogger(Rehearsing.class);
@@ -24,7 +25,8 @@ record Rehearsing(Restores.Ground ground, RestoreJob job) {
   /** Empty while the guest may still be booting. */
   Optional<MachineFacts.Rehearsal> outcome() throws IOException {
     Optional<VirtualMachine> machine = ground.libvirt().machine(job.uuid());
-    if (machine.isEmpty()) return Optional.of(ended(MachineFacts.Rehearsal.Outcome.FAILED, Optional.empty()));
+    if (machine.isEmpty())
+      return Optional.of(ended(MachineFacts.Rehearsal.Outcome.FAILED, Optional.empty()));
     boolean hasAgent = machine.get().hasAgent();
     if (hasAgent && ground.libvirt().agentAnswers(job.uuid()))
       return Optional.of(ended(MachineFacts.Rehearsal.Outcome.BOOTED, Optional.empty()));
@@ -32,7 +34,9 @@ record Rehearsing(Restores.Ground ground, RestoreJob job) {
     if (elapsed().compareTo(patience) < 0) return Optional.empty();
     return Optional.of(
         ended(
-            hasAgent ? MachineFacts.Rehearsal.Outcome.FAILED : MachineFacts.Rehearsal.Outcome.UNCONFIRMED,
+            hasAgent
+                ? MachineFacts.Rehearsal.Outcome.FAILED
+                : MachineFacts.Rehearsal.Outcome.UNCONFIRMED,
             screenshot()));
   }
 
@@ -44,18 +48,23 @@ record Rehearsing(Restores.Ground ground, RestoreJob job) {
     return Duration.between(job.since(), ground.time().now());
   }
 
-  private MachineFacts.Rehearsal ended(MachineFacts.Rehearsal.Outcome outcome, Optional<String> screenshot) {
-    return new MachineFacts.Rehearsal(ground.time().now(), outcome, elapsed().toMillis() / 1000.0, screenshot);
+  private MachineFacts.Rehearsal ended(
+      MachineFacts.Rehearsal.Outcome outcome, Optional<String> screenshot) {
+    return new MachineFacts.Rehearsal(
+        ground.time().now(), outcome, elapsed().toMillis() / 1000.0, screenshot);
   }
 
-  /** Replaces the VM's previous screenshot. The format depends on the versions of libvirt and QEMU. */
+  /**
+   * Replaces the VM's previous screenshot. The format depends on the versions of libvirt and QEMU.
+   */
   private Optional<String> screenshot() {
     Path png = ground.directory().resolve(job.order().prefix() + "-drill.png");
     Path ppm = ground.directory().resolve(job.order().prefix() + "-drill.ppm");
     try {
       ground.libvirt().screenshot(job.uuid(), png);
       boolean isPpm = Files.readAllBytes(png)[0] == 'P';
-      return Optional.of((isPpm ? Files.move(png, ppm, StandardCopyOption.REPLACE_EXISTING) : png).toString());
+      return Optional.of(
+          (isPpm ? Files.move(png, ppm, StandardCopyOption.REPLACE_EXISTING) : png).toString());
     } catch (IOException e) {
       LOG.warn("no screenshot of {}", job.preview().vm(), e);
       return Optional.empty();

@@ -1,21 +1,22 @@
 package io.backstay.host.vm;
 
-import java.nio.file.Files;
-import java.util.ArrayList;
-import java.util.TreeMap;
-import java.util.Set;
-import java.util.List;
-import java.util.function.Consumer;
+import io.backstay.model.MachineOrder;
+import io.backstay.model.Refusal;
+import io.backstay.model.Signed;
 import io.backstay.wire.MachineFacts;
 import io.backstay.wire.MachinePreview;
-import java.util.Optional;
-import io.backstay.model.Refusal;
-import java.time.Instant;
-import java.util.Map;
-import io.backstay.model.MachineOrder;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import io.backstay.model.Signed;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
 /**
  * The durable state of one restore or rehearsal on this host.
  *
@@ -56,11 +57,13 @@ record RestoreJob(
   }
 
   RestoreJob failed(Refusal reason, Instant now) {
-    return new RestoreJob(order, access, preview, files, sizes, Phase.FAILED, now, Optional.of(reason), rehearsal);
+    return new RestoreJob(
+        order, access, preview, files, sizes, Phase.FAILED, now, Optional.of(reason), rehearsal);
   }
 
   RestoreJob with(MachineFacts.Rehearsal outcome) {
-    return new RestoreJob(order, access, preview, files, sizes, phase, since, failure, Optional.of(outcome));
+    return new RestoreJob(
+        order, access, preview, files, sizes, phase, since, failure, Optional.of(outcome));
   }
 
   String uuid() {
@@ -74,7 +77,8 @@ record RestoreJob(
   /** The files other than disks that the VM gets, with their content. */
   Map<Path, byte[]> accessories(Bundle bundle) {
     Map<Path, byte[]> all = new TreeMap<>();
-    if (bundle.files().containsKey(Bundle.NVRAM)) all.put(files.nvram(), bundle.files().get(Bundle.NVRAM));
+    if (bundle.files().containsKey(Bundle.NVRAM))
+      all.put(files.nvram(), bundle.files().get(Bundle.NVRAM));
     bundle.below(Bundle.MEDIA).forEach((target, image) -> all.put(files.medium(target), image));
     return all;
   }
@@ -100,7 +104,8 @@ record RestoreJob(
       disks.put(
           disk.target(),
           new Definition.NewDisk(
-              Path.of(disk.path()), Optional.of(files.socket(disk.target())).filter(_ -> order.start())));
+              Path.of(disk.path()),
+              Optional.of(files.socket(disk.target())).filter(_ -> order.start())));
     Definition then = bundle.definition();
     Definition next =
         switch (order.purpose()) {

@@ -1,36 +1,37 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.ServerRecord;
-import java.nio.charset.StandardCharsets;
-import java.util.regex.Pattern;
-import io.backstay.wire.MachinePreview;
-import io.backstay.seam.CannotFreezeException;
-import java.nio.file.Files;
-import java.util.TreeMap;
-import java.nio.file.LinkOption;
-import io.backstay.wire.MachineFacts;
-import java.util.regex.Matcher;
-import java.util.UUID;
-import io.backstay.wire.MachineCommand;
-import io.backstay.model.Refusal;
-import java.util.stream.Stream;
-import java.time.Instant;
-import io.backstay.model.RefusalCode;
-import java.util.Map;
-import java.time.ZoneOffset;
-import java.util.ArrayList;
 import io.backstay.model.MachineOrder;
-import java.util.List;
 import io.backstay.model.MachineVolumes;
-import java.time.Duration;
-import java.util.Optional;
-import io.backstay.wire.Reply;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.time.format.DateTimeFormatter;
+import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
+import io.backstay.seam.CannotFreezeException;
 import io.backstay.wire.CatalogView;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachineFacts;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
 /**
  * Turns an order into a job, and refuses it if the VM could not run here (rules V12 and V13).
  * Changes nothing.
@@ -54,12 +55,17 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
   Planned plan() throws RefusedException, IOException, InterruptedException {
     CatalogView view = ground.self().servers().catalog();
     MachineVolumes volumes = volumes(view);
-    ground.self().grants().checkAccess(access).require(ground.self().name(), order.volume(), volumes.storage());
+    ground
+        .self()
+        .grants()
+        .checkAccess(access)
+        .require(ground.self().name(), order.volume(), volumes.storage());
     requireLibvirt();
     requireKnownDisks(volumes);
     if (isOriginal()) requireOffElsewhere(view, volumes);
     Moments.Moment moment =
-        new Moments(ground.self().servers(), ground.time(), volumes, order, access).newestComplete(view);
+        new Moments(ground.self().servers(), ground.time(), volumes, order, access)
+            .newestComplete(view);
     Optional<Definition> original = ground.libvirt().stored(volumes.uuid());
     Optional<Definition> present = original.filter(_ -> isOriginal());
 
@@ -71,7 +77,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     requireAvailable(needs);
     resources.addAll(needs.resources(path -> isOurs(job, moment.bundle(), path)));
     // What the VM has on this host now, an administrator of this host has given it.
-    if (original.isPresent()) resources.removeAll(new HostNeeds(original.get()).resources(_ -> false));
+    if (original.isPresent())
+      resources.removeAll(new HostNeeds(original.get()).resources(_ -> false));
     warnAboutDisks(job, moment.bundle(), warnings);
     return new Planned(job, moment.bundle());
   }
@@ -91,7 +98,9 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
   private void requireLibvirt() throws RefusedException, IOException {
     if (ground.libvirt().answers()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.WRONG_STATE, "libvirt does not respond on the host of " + order.storage())
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                "libvirt does not respond on the host of " + order.storage())
             .next("start it there ('systemctl start libvirtd'), or choose another host with --on"));
   }
 
@@ -114,7 +123,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     if (home.equals(view.server(order.storage()).map(ServerRecord::node))) return;
     String host = home.orElse(volumes.storage());
     boolean isLost = order.lost().filter(lost -> home.isEmpty() || lost.equals(host)).isPresent();
-    Optional<Reply.Machines> there = ask(volumes.storage(), isLost ? OBJECTION_MAX : CONFIRMATION_MAX);
+    Optional<Reply.Machines> there =
+        ask(volumes.storage(), isLost ? OBJECTION_MAX : CONFIRMATION_MAX);
     String attempted = "restore %s with its own identity".formatted(volumes.prefix());
     if (there.flatMap(all -> all.find(volumes.uuid())).filter(MachineFacts::running).isPresent())
       throw new RefusedException(
@@ -125,15 +135,26 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     throw new RefusedException(
         Refusal.of(RefusalCode.IN_USE, "the virtual machine may still be running on " + host)
             .attempted(attempted)
-            .found(there.flatMap(Reply.Machines::trouble).orElse(volumes.storage() + " does not respond"))
-            .next("if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME".formatted(host)));
+            .found(
+                there
+                    .flatMap(Reply.Machines::trouble)
+                    .orElse(volumes.storage() + " does not respond"))
+            .next(
+                "if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME"
+                    .formatted(host)));
   }
 
-  private Optional<Reply.Machines> ask(String storage, Duration patience) throws InterruptedException {
+  private Optional<Reply.Machines> ask(String storage, Duration patience)
+      throws InterruptedException {
     return ground
         .self()
         .servers()
-        .askAll(List.of(storage), new MachineCommand.ListMachines(true), Reply.Machines.class, ground.time(), patience)
+        .askAll(
+            List.of(storage),
+            new MachineCommand.ListMachines(true),
+            Reply.Machines.class,
+            ground.time(),
+            patience)
         .values()
         .stream()
         .findFirst();
@@ -181,11 +202,21 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     String uuid =
         isOriginal()
             ? volumes.uuid()
-            : new UUID(ground.time().random().nextLong(), ground.time().random().nextLong()).toString();
-    Optional<String> former = original.filter(_ -> isOriginal()).map(_ -> files.former().toString());
+            : new UUID(ground.time().random().nextLong(), ground.time().random().nextLong())
+                .toString();
+    Optional<String> former =
+        original.filter(_ -> isOriginal()).map(_ -> files.former().toString());
     var preview = new MachinePreview(name, uuid, moment.time(), disks, former, resources, warnings);
     return new RestoreJob(
-        order, access, preview, files, sizes, RestoreJob.Phase.PREPARED, now, Optional.empty(), Optional.empty());
+        order,
+        access,
+        preview,
+        files,
+        sizes,
+        RestoreJob.Phase.PREPARED,
+        now,
+        Optional.empty(),
+        Optional.empty());
   }
 
   /** By default, the new disks go next to the VM's present ones. */
@@ -193,7 +224,9 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     Path directory = order.directory().map(Path::of).orElse(Scratch.IMAGES).normalize();
     if (order.directory().isEmpty() && original.isPresent()) {
       Optional<String> first =
-          original.get().machine().disks().stream().flatMap(disk -> disk.source().stream()).findFirst();
+          original.get().machine().disks().stream()
+              .flatMap(disk -> disk.source().stream())
+              .findFirst();
       try {
         directory = Scratch.directory(first, Scratch.IMAGES);
       } catch (CannotFreezeException e) {
@@ -222,7 +255,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
       if (machine.uuid().equals(job.uuid())) requireOff(libvirt, machine, job);
       else if (machine.name().equals(name))
         throw new RefusedException(
-            Refusal.of(RefusalCode.ALREADY_EXISTS, "a virtual machine with that name already exists")
+            Refusal.of(
+                    RefusalCode.ALREADY_EXISTS, "a virtual machine with that name already exists")
                 .attempted("restore a VM as " + name)
                 .found("its UUID is " + machine.uuid())
                 .next("choose another name with --as"));
@@ -247,25 +281,33 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
             .attempted("restore %s in place".formatted(machine.name()));
     if (machine.isRunning())
       throw new RefusedException(
-          refusal.found("it is running").next("shut down the VM first: virsh shutdown " + machine.name()));
+          refusal
+              .found("it is running")
+              .next("shut down the VM first: virsh shutdown " + machine.name()));
     if (libvirt.hasSavedMemory(machine.uuid()))
       throw new RefusedException(
           refusal
-              .found("libvirt has a saved memory state for the VM, which would not match the restored disks")
-              .next("start the VM and shut it down, or discard the saved state: virsh managedsave-remove " + machine.name()));
+              .found(
+                  "libvirt has a saved memory state for the VM, which would not match the restored disks")
+              .next(
+                  "start the VM and shut it down, or discard the saved state: virsh managedsave-remove "
+                      + machine.name()));
     if (job.preview().former().isEmpty())
       throw new RefusedException(
-          Refusal.of(RefusalCode.ALREADY_EXISTS, "the virtual machine was defined during the restore")
+          Refusal.of(
+                  RefusalCode.ALREADY_EXISTS, "the virtual machine was defined during the restore")
               .next("to replace its disks, repeat the command with --in-place"));
   }
 
   private void requireAvailable(HostNeeds needs) throws RefusedException, IOException {
     List<String> missing = new ArrayList<>(needs.missing(ground.libvirt()));
-    if (order.purpose() == MachineOrder.Purpose.REHEARSAL && needs.memoryBytes() > availableMemoryBytes())
+    if (order.purpose() == MachineOrder.Purpose.REHEARSAL
+        && needs.memoryBytes() > availableMemoryBytes())
       missing.add("%d MiB of free memory".formatted(needs.memoryBytes() >> 20));
     if (missing.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.UNSUPPORTED, "the host lacks something that the virtual machine needs")
+        Refusal.of(
+                RefusalCode.UNSUPPORTED, "the host lacks something that the virtual machine needs")
             .attempted("restore %s on the host of %s".formatted(order.prefix(), order.storage()))
             .found("missing: " + String.join("; ", missing))
             .next("provide it on that host, or choose another host with --on. Nothing was copied"));
@@ -274,7 +316,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
   /** A rehearsal must not push the host's real guests out of memory. */
   private static long availableMemoryBytes() throws IOException {
     Matcher available =
-        Pattern.compile("MemAvailable:\\s*(\\d+)").matcher(Files.readString(Path.of("/proc/meminfo")));
+        Pattern.compile("MemAvailable:\\s*(\\d+)")
+            .matcher(Files.readString(Path.of("/proc/meminfo")));
     return available.find() ? Long.parseLong(available.group(1)) << 10 : Long.MAX_VALUE;
   }
 
@@ -285,7 +328,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
         .anyMatch(file -> file.toString().equals(path));
   }
 
-  private void warnAboutDisks(RestoreJob job, Bundle bundle, List<String> warnings) throws IOException {
+  private void warnAboutDisks(RestoreJob job, Bundle bundle, List<String> warnings)
+      throws IOException {
     boolean isInPlace = job.preview().former().isPresent();
     for (VirtualMachine.Disk disk : bundle.definition().machine().disks()) {
       String target = disk.target();
@@ -301,7 +345,9 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     }
     for (MachinePreview.Disk disk : job.preview().disks())
       if (job.sizes().get(disk.target()) > disk.sizeBytes())
-        warnings.add("%s was enlarged after that moment, and keeps its larger size".formatted(disk.target()));
+        warnings.add(
+            "%s was enlarged after that moment, and keeps its larger size"
+                .formatted(disk.target()));
     Path tpm = ground.libvirt().home().tpm().resolve(job.uuid());
     if (isInPlace && !bundle.below(Bundle.TPM).isEmpty() && Files.exists(tpm))
       warnings.add(

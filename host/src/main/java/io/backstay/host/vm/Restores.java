@@ -1,31 +1,32 @@
 package io.backstay.host.vm;
 
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import io.backstay.nbd.NbdLimits;
-import java.nio.file.Files;
-import java.util.ArrayList;
-import io.backstay.model.Refusal;
-import java.time.Duration;
-import io.backstay.wire.MachinePreview;
-import io.backstay.wire.Cbor;
-import java.util.Optional;
-import io.backstay.nbd.NbdServer;
-import io.backstay.wire.Reply;
-import java.util.Map;
-import io.backstay.seam.Time;
-import org.slf4j.LoggerFactory;
-import io.backstay.model.RefusedException;
-import java.util.concurrent.ConcurrentHashMap;
-import java.io.IOException;
-import java.nio.file.Path;
-import io.backstay.wire.MachineCommand;
-import io.backstay.model.Signed;
 import io.backstay.device.SmallFile;
-import io.backstay.model.RefusalCode;
-import io.backstay.seam.Guard;
-import org.slf4j.Logger;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Signed;
+import io.backstay.nbd.NbdLimits;
+import io.backstay.nbd.NbdServer;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Time;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.MachineCommand;
+import io.backstay.wire.MachinePreview;
+import io.backstay.wire.Reply;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * The restores and rehearsals of virtual machines on this host (rules V12 and V17). Each has a file
  * with its {@link RestoreJob}, and one with its {@link Bundle}. Once launched, a job continues
@@ -43,7 +44,12 @@ final class Restores {
   /**
    * @param directory holds the jobs and screenshots
    */
-  record Ground(Hypervisor.Server self, Libvirt libvirt, MachineSettings settings, Path directory, Time time) {}
+  record Ground(
+      Hypervisor.Server self,
+      Libvirt libvirt,
+      MachineSettings settings,
+      Path directory,
+      Time time) {}
 
   private final Ground ground;
 
@@ -85,7 +91,10 @@ final class Restores {
 
   MachinePreview preview(MachineCommand.PreviewMachine preview)
       throws RefusedException, IOException, InterruptedException {
-    return new RestorePlanner(ground, preview.order(), preview.access(), id("preview")).plan().job().preview();
+    return new RestorePlanner(ground, preview.order(), preview.access(), id("preview"))
+        .plan()
+        .job()
+        .preview();
   }
 
   MachinePreview prepare(MachineCommand.PrepareMachine prepare)
@@ -112,7 +121,8 @@ final class Restores {
 
   private static RestoreJob same(RestoreJob job, MachineOrder order) throws RefusedException {
     if (job.order().equals(order)) return job;
-    throw new RefusedException(RefusalCode.DIFFERENT_INPUT, "this run has prepared a different restore");
+    throw new RefusedException(
+        RefusalCode.DIFFERENT_INPUT, "this run has prepared a different restore");
   }
 
   /** A rehearsal changes nothing that lasts, so the permission to read the points is enough. */
@@ -124,9 +134,14 @@ final class Restores {
             .grant()
             .orElseThrow(() ->
                 new RefusedException(
-                    Refusal.of(RefusalCode.GRANT_REQUIRED, "restoring a VM requires an operator's grant")
+                    Refusal.of(
+                            RefusalCode.GRANT_REQUIRED,
+                            "restoring a VM requires an operator's grant")
                         .next("use 'backstay vm restore', which signs a grant")));
-    ground.self().grants().check(grant, MachineOrder.GRANT, order.volume(), Cbor.hash(order), prepare.run());
+    ground
+        .self()
+        .grants()
+        .check(grant, MachineOrder.GRANT, order.volume(), Cbor.hash(order), prepare.run());
   }
 
   private static void requireApproved(RestoreJob job) throws RefusedException {
@@ -134,7 +149,9 @@ final class Restores {
     open.removeAll(job.order().approved());
     if (open.isEmpty()) return;
     throw new RefusedException(
-        Refusal.of(RefusalCode.GRANT_REQUIRED, "the definition uses resources of the host that nobody has approved")
+        Refusal.of(
+                RefusalCode.GRANT_REQUIRED,
+                "the definition uses resources of the host that nobody has approved")
             .found(String.join("; ", open))
             .next("use 'backstay vm restore', which shows them and asks"));
   }
@@ -146,11 +163,14 @@ final class Restores {
   private void tidy(RestoreJob next) throws RefusedException, IOException {
     for (RestoreJob job : List.copyOf(jobs.values())) {
       boolean isRival = !job.phase().isOver() && job.preview().vm().equals(next.preview().vm());
-      if (isRival && job.phase() == RestoreJob.Phase.PREPARED && job.order().volume().equals(next.order().volume()))
-        cancel(job);
+      if (isRival
+          && job.phase() == RestoreJob.Phase.PREPARED
+          && job.order().volume().equals(next.order().volume())) cancel(job);
       else if (isRival)
         throw new RefusedException(
-            Refusal.of(RefusalCode.IN_USE, "another restore of %s is in progress".formatted(job.preview().vm()))
+            Refusal.of(
+                    RefusalCode.IN_USE,
+                    "another restore of %s is in progress".formatted(job.preview().vm()))
                 .next("wait for it; see: backstay run list --open"));
       else if (job.phase().isOver() && job.since().plus(KEPT).isBefore(ground.time().now())) {
         Files.deleteIfExists(ground.directory().resolve(job.files().id() + JOB));
@@ -167,16 +187,41 @@ final class Restores {
         .anyMatch(disk -> disk.volume().equals(volume) && disk.staging().equals(path));
   }
 
-  Reply.MachineProgress launch(String run) throws RefusedException, IOException, InterruptedException {
+  Reply.MachineProgress launch(String run)
+      throws RefusedException, IOException, InterruptedException {
     String id = id(run);
     if (!jobs.containsKey(id))
       throw new RefusedException(
-          Refusal.of(RefusalCode.UNKNOWN_OPERATION, "the storage server has no record of this restore")
+          Refusal.of(
+                  RefusalCode.UNKNOWN_OPERATION, "the storage server has no record of this restore")
               .next("start the restore again"));
     if (jobs.get(id).phase() == RestoreJob.Phase.PREPARED) claim(id);
     RestoreJob job = jobs.get(id);
     if (job.failure().isPresent()) throw new RefusedException(job.failure().get());
-    Optional<Launch> running = Optional.ofNullable(launched.get(id));
+    return progress(job);
+  }
+
+  /** The jobs that are past the phase PREPARED, and not over. */
+  List<Reply.Machines.Launched> launched() {
+    return launched.keySet().stream()
+        .map(jobs::get)
+        .map(job ->
+            new Reply.Machines.Launched(
+                job.order().volume(),
+                job.preview().vm(),
+                job.isRehearsal(),
+                job.since(),
+                job.isRehearsal()
+                    ? 0
+                    : job.preview().disks().stream()
+                        .mapToLong(MachinePreview.Disk::sizeBytes)
+                        .sum(),
+                progress(job)))
+        .toList();
+  }
+
+  private Reply.MachineProgress progress(RestoreJob job) {
+    Optional<Launch> running = Optional.ofNullable(launched.get(job.files().id()));
     return new Reply.MachineProgress(
         job.order().start() && job.phase() != RestoreJob.Phase.DEFINING,
         job.phase() == RestoreJob.Phase.DONE,
@@ -213,10 +258,14 @@ final class Restores {
 
   private void cancel(RestoreJob job) throws IOException {
     job.files().deleteHidden();
-    save(job.failed(Refusal.of(RefusalCode.CANCELLED, "the restore was cancelled"), ground.time().now()));
+    save(
+        job.failed(
+            Refusal.of(RefusalCode.CANCELLED, "the restore was cancelled"), ground.time().now()));
   }
 
-  /** The job is durable when this returns. The bundle holds secrets, so it goes when the job ends. */
+  /**
+   * The job is durable when this returns. The bundle holds secrets, so it goes when the job ends.
+   */
   RestoreJob save(RestoreJob job) throws IOException {
     String id = job.files().id();
     SmallFile.replace(ground.directory().resolve(id + JOB), Cbor.json().writeValueAsBytes(job));
@@ -233,11 +282,14 @@ final class Restores {
     return ground.directory().resolve(id + ".bundle");
   }
 
-  /** Serves borrowed disks on Unix sockets. Most servers never need it, so it starts on first use. */
+  /**
+   * Serves borrowed disks on Unix sockets. Most servers never need it, so it starts on first use.
+   */
   NbdServer nbd() {
     try (var _ = lock.hold()) {
       if (nbd.isEmpty())
-        nbd = Optional.of(new NbdServer(ground.time(), NbdLimits.EXPORTS, new SimpleMeterRegistry()));
+        nbd =
+            Optional.of(new NbdServer(ground.time(), NbdLimits.EXPORTS, new SimpleMeterRegistry()));
       return nbd.get();
     }
   }

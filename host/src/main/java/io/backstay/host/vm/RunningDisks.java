@@ -1,24 +1,19 @@
 package io.backstay.host.vm;
 
-import io.backstay.wire.MachineFacts;
-import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
-import io.backstay.model.RefusedException;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
+import io.backstay.wire.MachineFacts;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,15 +22,14 @@ import org.slf4j.LoggerFactory;
  * moment: before the guest first overwrites a block, the old data is copied to a scratch file. The
  * disks are read over NBD.
  *
- * <p><b>The guest comes first (rule V5).</b> A guard process keeps the {@link Scratch} space ahead of the guest, and cleans everything up as soon as this process dies.
+ * <p><b>The guest comes first (rule V5).</b> A guard process keeps the {@link Scratch} space ahead
+ * of the guest, and cleans everything up as soon as this process dies.
  */
 final class RunningDisks implements FrozenDisks {
   private static final Logger LOG = LoggerFactory.getLogger(RunningDisks.class);
 
   /** Before this version, QEMU with iothreads crashes when an NBD client disconnects. */
   private static final int IO_THREADS_SINCE = 10;
-
-  
 
   /** Kept short, because a socket path is limited to 107 characters. */
   private static final int SOCKET_ID_CHARACTERS = 4;
@@ -49,38 +43,38 @@ final class RunningDisks implements FrozenDisks {
   private static final String GUARD =
       Scratch.KEEP_AHEAD
           + """
-      trap '' HUP INT TERM PIPE
-      virsh=$1 vm=$2 owner=$3 own=$4 socket=$5
-      shift 5
-      end() {
-        for _ in $(seq 300); do
-          # Without the host name, libvirt did not answer: it may be starting again.
-          case $(timeout -s KILL 20 "$virsh" "hostname; backup-dumpxml $vm") in
-            *"$own"*) timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null ;; # it ends a little later
-            ?*) break ;;
-          esac
-          sleep 0.2
-        done
-        shift 2
-        while [ $# -gt 0 ]; do rm -f -- "$1"; shift 3; done
-        rm -f -- "$socket"
-      }
-      if timeout -s KILL 20 "$virsh" backup-dumpxml "$vm" | grep -qF "$owner"; then
-        timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null
-      fi
-      echo ready
-      if read -r _; then
-        exec 3<&0
-        timeout -s KILL 2d cat <&3 >/dev/null &
-        input=$!
-        while kill -0 $input; do
-          keep_ahead "$@" || { end "$@"; break; }
-          sleep 0.1
-        done
-        wait $input
-      fi
-      end "$@"
-      """;
+          trap '' HUP INT TERM PIPE
+          virsh=$1 vm=$2 owner=$3 own=$4 socket=$5
+          shift 5
+          end() {
+            for _ in $(seq 300); do
+              # Without the host name, libvirt did not answer: it may be starting again.
+              case $(timeout -s KILL 20 "$virsh" "hostname; backup-dumpxml $vm") in
+                *"$own"*) timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null ;; # it ends a little later
+                ?*) break ;;
+              esac
+              sleep 0.2
+            done
+            shift 2
+            while [ $# -gt 0 ]; do rm -f -- "$1"; shift 3; done
+            rm -f -- "$socket"
+          }
+          if timeout -s KILL 20 "$virsh" backup-dumpxml "$vm" | grep -qF "$owner"; then
+            timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null
+          fi
+          echo ready
+          if read -r _; then
+            exec 3<&0
+            timeout -s KILL 2d cat <&3 >/dev/null &
+            input=$!
+            while kill -0 $input; do
+              keep_ahead "$@" || { end "$@"; break; }
+              sleep 0.1
+            done
+            wait $input
+          fi
+          end "$@"
+          """;
 
   private final VirtualMachine machine;
   private final Path socket;
@@ -91,17 +85,24 @@ final class RunningDisks implements FrozenDisks {
   private final String id;
   private Consistency consistency = Consistency.AS_AFTER_A_CRASH;
   private Optional<String> shortage = Optional.empty();
-  private int committed;
+
+  /** The disks that have become a point, or never will. */
+  private final Set<String> settled = ConcurrentHashMap.newKeySet();
+
+  private volatile boolean isAbandoned;
 
   private RunningDisks(
       VirtualMachine machine,
-      Path socket, Scratch scratch, MachineSettings settings,
+      Path socket,
+      Scratch scratch,
+      MachineSettings settings,
       GuardProcess guard,
       Bitmaps bitmaps,
       String id) {
     this.machine = machine;
     this.socket = socket;
-    this.scratch = scratch; this.settings = settings;
+    this.scratch = scratch;
+    this.settings = settings;
     this.guard = guard;
     this.bitmaps = bitmaps;
     this.id = id;
@@ -115,7 +116,12 @@ final class RunningDisks implements FrozenDisks {
    * @throws CannotFreezeException if this would put the guest at risk
    */
   static RunningDisks freeze(
-      Libvirt libvirt, MachineSettings settings, String owner, VirtualMachine machine, List<String> targets, String id)
+      Libvirt libvirt,
+      MachineSettings settings,
+      String owner,
+      VirtualMachine machine,
+      List<String> targets,
+      String id)
       throws IOException {
     requireSafe(libvirt, machine, targets);
     Scratch scratch = new Scratch(libvirt, settings.get(), machine, targets, owner, id);
@@ -174,6 +180,8 @@ final class RunningDisks implements FrozenDisks {
   private CannotFreezeException ranOut(String reason) throws IOException {
     if (shortage.isEmpty()) {
       shortage = Optional.of(reason);
+      // Otherwise, repeated failures would push out the bitmap of the last point.
+      scratch.files().keySet().forEach(this::abandoned);
       var found = new MachineFacts.ScratchShortage(1, scratch.place(), scratch.neededBytes());
       settings.update(all ->
           all.shortages()
@@ -181,7 +189,8 @@ final class RunningDisks implements FrozenDisks {
                   machine.uuid(),
                   found,
                   (before, _) ->
-                      new MachineFacts.ScratchShortage(before.failures() + 1, found.directory(), found.neededBytes())));
+                      new MachineFacts.ScratchShortage(
+                          before.failures() + 1, found.directory(), found.neededBytes())));
     }
     return new CannotFreezeException(
         "the backup of %s was stopped to protect the guest: it needs scratch space in %s for the blocks that the guest overwrites, and %s"
@@ -224,7 +233,9 @@ final class RunningDisks implements FrozenDisks {
     return UnixDomainSocketAddress.of(socket);
   }
 
-  /** QEMU stops serving the disks if it cannot preserve their state, so this only finds the cause. */
+  /**
+   * QEMU stops serving the disks if it cannot preserve their state, so this only finds the cause.
+   */
   @Override
   public void check() throws IOException {
     Optional<String> reason = shortage.isPresent() ? shortage : guard.said();
@@ -244,7 +255,8 @@ final class RunningDisks implements FrozenDisks {
   @Override
   public void committed(String target) {
     bitmaps.committed(target);
-    if (++committed < scratch.files().size()) return;
+    settled.add(target);
+    if (isAbandoned || !settled.containsAll(scratch.files().keySet())) return;
     try {
       settings.update(all -> all.shortages().remove(machine.uuid()));
     } catch (IOException e) {
@@ -254,7 +266,8 @@ final class RunningDisks implements FrozenDisks {
 
   @Override
   public void abandoned(String target) {
-    bitmaps.abandoned(id, target);
+    isAbandoned = true;
+    if (settled.add(target)) bitmaps.abandoned(id, target);
   }
 
   @Override

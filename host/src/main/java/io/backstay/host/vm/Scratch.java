@@ -1,20 +1,21 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.VmDisk;
-import io.backstay.model.RefusedException;
-import java.util.Map;
-import io.backstay.wire.Cbor;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.Files;
-import io.backstay.seam.CannotFreezeException;
 import io.backstay.host.group.OwnDirectory;
-import java.util.TreeMap;
+import io.backstay.model.RefusedException;
+import io.backstay.model.VmDisk;
+import io.backstay.seam.CannotFreezeException;
+import io.backstay.wire.Cbor;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.util.List;
-import java.util.Optional;
-import java.io.IOException;
+
 /**
  * The files in which QEMU keeps the blocks that a guest overwrites during a backup (rule V11).
  *
@@ -61,7 +62,7 @@ final class Scratch {
             { echo "its scratch file was deleted"; return 1; }
           eval "$sizes"
           total=$((total + used))
-          [ $((total + files * ahead / 2)) -le $limit ] || { echo "it reached its limit"; return 1; }
+          [ $((total + files * ahead)) -le $limit ] || { echo "it reached its limit"; return 1; }
           [ $free -ge $((reserve / 2)) ] || { echo "the file system is nearly full"; return 1; }
           want=$((used + ahead < most ? used + ahead : most))
           [ $have -lt $want ] && [ $((have - used)) -lt $((ahead * 7 / 8)) ] || continue
@@ -100,10 +101,10 @@ final class Scratch {
     this.libvirt = libvirt;
     this.machine = machine;
     this.stem = ".backstay-%s-%s-".formatted(owner, machine.uuid());
-    Optional<Path> chosen = settings.setting(machine.uuid(), MachineSettings.Choice::scratch).map(Path::of);
+    Optional<Path> chosen =
+        settings.setting(machine.uuid(), MachineSettings.Choice::scratch).map(Path::of);
     if (chosen.isPresent()) requireOwn(chosen.get());
-    long room = settings.setting(machine.uuid(), MachineSettings.Choice::scratchBytesMax).orElse(Long.MAX_VALUE);
-    long limit = room;
+    long room = Long.MAX_VALUE;
     for (String target : targets) {
       Path directory =
           chosen.isPresent()
@@ -118,8 +119,15 @@ final class Scratch {
       room = Math.min(room, free - reserve);
     }
     // A limit that the disks cannot exceed must not end the backup early.
-    this.limitBytes = limit < parts.values().stream().mapToLong(Part::mostBytes).sum() ? limit : Long.MAX_VALUE;
-    this.aheadBytes = Math.min(AHEAD_BYTES_MAX, room / 2 / Math.max(1, targets.size()));
+    long most = parts.values().stream().mapToLong(Part::mostBytes).sum();
+    this.limitBytes =
+        settings
+            .setting(machine.uuid(), MachineSettings.Choice::scratchBytesMax)
+            .filter(limit -> limit < most)
+            .orElse(Long.MAX_VALUE);
+    // What is allocated ahead counts toward the limit, so it takes only a quarter of it.
+    this.aheadBytes =
+        Math.min(AHEAD_BYTES_MAX, Math.min(room / 2, limitBytes / 4) / targets.size());
   }
 
   private static long withTables(long bytes) {
@@ -145,7 +153,8 @@ final class Scratch {
     Optional<String> found = foreign(directory);
     if (found.isEmpty()) return;
     throw new CannotFreezeException(
-        "no safe place to keep the data that the guest overwrites during the backup: " + found.get(),
+        "no safe place to keep the data that the guest overwrites during the backup: "
+            + found.get(),
         "choose a directory that only the storage server's account can write to: backstay vm add VM --scratch DIR");
   }
 
@@ -177,7 +186,8 @@ final class Scratch {
   /** Bytes ahead, the limit, and then for each disk: file, largest size, reserve. */
   List<String> arguments() {
     Stream<Object> each =
-        parts.values().stream().flatMap(part -> Stream.of(part.file(), part.mostBytes(), part.reserveBytes()));
+        parts.values().stream()
+            .flatMap(part -> Stream.of(part.file(), part.mostBytes(), part.reserveBytes()));
     return Stream.concat(Stream.of(aheadBytes, limitBytes), each).map(String::valueOf).toList();
   }
 
@@ -191,7 +201,8 @@ final class Scratch {
     for (Part part : parts.values()) {
       String file = part.file().toString();
       Files.createFile(
-          part.file(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+          part.file(),
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
       libvirt.run("qemu-img", "create", "-q", "-f", "qcow2", file, Long.toString(part.diskBytes()));
       try {
         allocate(libvirt, part.file(), Math.min(part.mostBytes(), aheadBytes));
@@ -229,7 +240,15 @@ final class Scratch {
     try {
       String measured =
           libvirt.run(
-              "qemu-img", "measure", "--force-share", "--output=json", "-O", "qcow2", "-f", disk.format(), disk.source().orElse(""));
+              "qemu-img",
+              "measure",
+              "--force-share",
+              "--output=json",
+              "-O",
+              "qcow2",
+              "-f",
+              disk.format(),
+              disk.source().orElse(""));
       return Optional.of(Cbor.json().readTree(measured).path("required").asLong());
     } catch (IOException e) {
       return Optional.empty(); // for example, a network disk

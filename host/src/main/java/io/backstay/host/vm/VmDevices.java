@@ -1,15 +1,13 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.VmDisk;
-import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.DeviceStack;
 import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
-import io.backstay.seam.Time;
 import io.backstay.seam.UnusablePathException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -39,7 +37,13 @@ final class VmDevices implements Devices {
    * @param files handles all other paths
    * @param hooks commands to run before and after the backup moment
    */
-  VmDevices(Devices files, Libvirt libvirt, Hooks hooks, Cuts cuts, Inventory inventory, Approvals approvals) {
+  VmDevices(
+      Devices files,
+      Libvirt libvirt,
+      Hooks hooks,
+      Cuts cuts,
+      Inventory inventory,
+      Approvals approvals) {
     this.files = files;
     this.hooks = hooks;
     this.libvirt = libvirt;
@@ -113,14 +117,17 @@ final class VmDevices implements Devices {
     Optional<VmDisk> disk = VmDisk.at(path);
     if (disk.isEmpty()) return files.stack(path);
     Optional<String> source =
-        recently(disk.get().uuid()).flatMap(machine -> machine.disk(disk.get().target()))
+        recently(disk.get().uuid())
+            .flatMap(machine -> machine.disk(disk.get().target()))
             .flatMap(VirtualMachine.Disk::source);
     return source.isPresent()
         ? files.stack(source.get())
         : new DeviceStack(path, Set.of(path), Set.of());
   }
 
-  /** Each new use of a path is compared with all VM disks, so one call for each would be too slow. */
+  /**
+   * Each new use of a path is compared with all VM disks, so one call for each would be too slow.
+   */
   private Optional<VirtualMachine> recently(String uuid) throws IOException {
     try {
       for (Inventory.Seen seen : inventory.recent())

@@ -1,26 +1,29 @@
 package io.backstay.host.vm;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.backstay.seam.BlockDevice;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.Random;
 import java.util.Set;
-import java.util.Arrays;
-import java.nio.ByteBuffer;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import java.util.TreeMap;
 import java.util.zip.ZipException;
-import java.util.Map;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.charset.StandardCharsets;
-import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+
 /** Rules V8 and V14. */
 class BundleTest {
   private static final Definition DEFINITION = new Definition("<domain><name>web</name></domain>");
 
   private static Bundle with(String name, byte[] content) {
-    return new Bundle(DEFINITION, Optional.of(Set.of("vdb", "vda")), new TreeMap<>(Map.of(name, content)));
+    return new Bundle(
+        DEFINITION, Optional.of(Set.of("vdb", "vda")), new TreeMap<>(Map.of(name, content)));
   }
 
   @Test
@@ -30,7 +33,8 @@ class BundleTest {
     byte[] disk = new byte[Bundle.SIZE_BYTES];
     Arrays.fill(disk, (byte) 1);
     BlockDevice device = with("tpm/tpm2/tpm2-00.permall", keys).disk();
-    for (int at = 0; at < disk.length; at += 1 << 20) device.read(at, ByteBuffer.wrap(disk, at, 1 << 20));
+    for (int at = 0; at < disk.length; at += 1 << 20)
+      device.read(at, ByteBuffer.wrap(disk, at, 1 << 20));
 
     Bundle read = Bundle.read(disk);
 
@@ -42,7 +46,8 @@ class BundleTest {
 
   @Test
   void aPointOfAnEarlyReleaseHasOnlyTheDefinition() throws Exception {
-    Bundle read = Bundle.read(Arrays.copyOf(DEFINITION.xml().getBytes(StandardCharsets.UTF_8), 1 << 18));
+    Bundle read =
+        Bundle.read(Arrays.copyOf(DEFINITION.xml().getBytes(StandardCharsets.UTF_8), 1 << 18));
 
     assertThat(read).isEqualTo(new Bundle(DEFINITION, Optional.empty(), new TreeMap<>()));
   }

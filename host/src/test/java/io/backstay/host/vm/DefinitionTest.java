@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.host.vm.Definition.NewDisk;
 import io.backstay.host.vm.VirtualMachine.Disk;
-import java.net.URI;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
@@ -151,7 +149,8 @@ class DefinitionTest {
   /** Rule V9. */
   @Test
   void aCopyCanStartOnTopOfAnExport() throws Exception {
-    NewDisk disk = new NewDisk(Path.of("/srv/new/test-vda.qcow2"), Optional.of(Path.of("/srv/test-vda")));
+    NewDisk disk =
+        new NewDisk(Path.of("/srv/new/test-vda.qcow2"), Optional.of(Path.of("/srv/test-vda")));
     assertThat(new Definition(XML).copy("test", Map.of("vda", disk)).xml())
         .contains(
             "<source name=\"test-vda\" protocol=\"nbd\"><host socket=\"/srv/test-vda\""

@@ -1,11 +1,13 @@
 package io.backstay.host.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import java.util.Set;
+
 import java.io.IOException;
-import org.junit.jupiter.params.ParameterizedTest;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+
 /** A definition from another host must not gain power over this one unnoticed (rule V12). */
 class HostNeedsTest {
   private static final String USUAL =
@@ -34,7 +36,8 @@ class HostNeedsTest {
       """;
 
   private static Set<String> resources(String more) throws IOException {
-    return new HostNeeds(new Definition(USUAL.formatted(more))).resources(path -> path.startsWith("/new/"));
+    return new HostNeeds(new Definition(USUAL.formatted(more)))
+        .resources(path -> path.startsWith("/new/"));
   }
 
   @Test

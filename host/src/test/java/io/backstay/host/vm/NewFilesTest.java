@@ -4,11 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.device.Tools;
-
 import io.backstay.model.RefusedException;
 import io.backstay.seam.CannotFreezeException;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -51,14 +49,19 @@ class NewFilesTest {
   @Test
   void aRestoreIsRefusedWhereOthersCanWriteOrQemuCannotEnter() throws Exception {
     Path virsh = parent.resolve("virsh");
-    Files.writeString(virsh, "#!/bin/sh\necho '<model>dac</model> <baselabel>+64055:+64055</baselabel>'\n");
+    Files.writeString(
+        virsh, "#!/bin/sh\necho '<model>dac</model> <baselabel>+64055:+64055</baselabel>'\n");
     Files.setPosixFilePermissions(virsh, PosixFilePermissions.fromString("rwx------"));
     Libvirt libvirt = new Libvirt(new Tools(parent + ":" + System.getenv("PATH")));
     Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwx------"));
 
     assertThatThrownBy(() -> NewFiles.requireUsable(libvirt, open, "--to"))
-        .isInstanceOfSatisfying(RefusedException.class, e -> assertThat(e.refusal().found()).contains("every user can write"));
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.refusal().found()).contains("every user can write"));
     assertThatThrownBy(() -> NewFiles.requireUsable(libvirt, ours, "--to"))
-        .isInstanceOfSatisfying(RefusedException.class, e -> assertThat(e.refusal().found()).contains("64055, who cannot enter"));
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.refusal().found()).contains("64055, who cannot enter"));
   }
 }

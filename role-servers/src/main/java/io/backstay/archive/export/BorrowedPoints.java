@@ -1,27 +1,28 @@
 package io.backstay.archive.export;
 
-import io.backstay.model.Refusal;
-import java.util.Queue;
-import org.slf4j.LoggerFactory;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import org.slf4j.Logger;
-import io.backstay.seam.Guard;
-import io.backstay.model.RefusalCode;
-import java.time.Duration;
-import io.backstay.seam.Time;
-import java.util.Optional;
-import java.util.SequencedMap;
-import java.io.IOException;
-import java.util.LinkedHashMap;
-import io.backstay.seam.BufferPool;
-import io.backstay.model.RefusedException;
-import io.backstay.wire.Reply;
-import io.backstay.wire.BorrowCommand;
-import io.backstay.seam.DamagedDataException;
-import java.util.function.Predicate;
 import io.backstay.model.Bytes;
-import java.util.List;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.BufferPool;
+import io.backstay.seam.DamagedDataException;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Time;
+import io.backstay.wire.BorrowCommand;
+import io.backstay.wire.Reply;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.SequencedMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
  * Serves the reads of storage servers that start a virtual machine from its backup (rule V13). The
  * borrower keeps no state here: a point is opened and held at its first read, and released when it
@@ -73,7 +74,8 @@ public final class BorrowedPoints {
   public Reply.BorrowedBytes read(BorrowCommand.ReadBorrowed read)
       throws RefusedException, IOException {
     ByteBuffer page =
-        Optional.ofNullable(pages.poll()).orElseGet(() -> BufferPool.aligned(PointReader.PAGE_BYTES));
+        Optional.ofNullable(pages.poll())
+            .orElseGet(() -> BufferPool.aligned(PointReader.PAGE_BYTES));
     try (Open point = use(new Key(read.volume(), read.gid()))) {
       PointReader reader = point.reader;
       requireInside(reader, read.offset(), read.lengthBytes());
@@ -88,7 +90,9 @@ public final class BorrowedPoints {
       return new Reply.BorrowedBytes(Bytes.of(bytes.array()));
     } catch (DamagedDataException e) {
       throw new RefusedException(
-          Refusal.of(RefusalCode.CORRUPT, "gid %d of %s is damaged".formatted(read.gid(), read.volume()))
+          Refusal.of(
+                  RefusalCode.CORRUPT,
+                  "gid %d of %s is damaged".formatted(read.gid(), read.volume()))
               .found(e.getMessage())
               .next("backstay doctor " + read.volume()));
     } finally {
@@ -107,8 +111,9 @@ public final class BorrowedPoints {
       if (data > from) return new Reply.BorrowedExtent(from, data, true);
       long step = reader.extentBytes();
       long to = (from / step + 1) * step;
-      while (to < end && to - from < DATA_BYTES_MAX && reader.nextData(to, Math.min(end, to + step)) == to)
-        to += step;
+      while (to < end
+          && to - from < DATA_BYTES_MAX
+          && reader.nextData(to, Math.min(end, to + step)) == to) to += step;
       return new Reply.BorrowedExtent(from, Math.min(to, end), false);
     }
   }
@@ -131,7 +136,8 @@ public final class BorrowedPoints {
       open.putLast(key, point);
       point.users++;
       if (watcher.isEmpty())
-        watcher = Optional.of(time.fork("borrowed points", () -> time.repeat(IDLE_MAX, this::closeIdle)));
+        watcher =
+            Optional.of(time.fork("borrowed points", () -> time.repeat(IDLE_MAX, this::closeIdle)));
       return point;
     }
   }
