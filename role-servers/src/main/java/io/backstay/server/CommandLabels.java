@@ -67,6 +67,7 @@ final class CommandLabels implements AutoCloseable {
           Command.ForDqlite _,
           Command.ForMachines _,
           Command.ForBorrowers _,
+          Command.ForCommonSnapshot _,
           Command.ForPool _,
           Command.ReadCatalog _,
           Command.EndRun _,

@@ -146,7 +146,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.WriteSchedule _,
           Command.RemoveSchedule _ ->
           RUNS;
-      case Command.ForDqlite _ -> EnumSet.of(Role.WORKER);
+      
       // virtual machines; the receiver also checks the operator's signatures
       case MachineCommand.ListMachines list -> list.fresh() ? MEMBERS : VIEWERS;
       case MachineCommand.IncludeMachine _,
@@ -155,9 +155,11 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           OPERATOR;
       case Command.ForMachines _ -> RUNS;
       case Command.ForBorrowers _ -> EnumSet.of(Role.STORAGE);
+      case Command.ForDqlite _, Command.ForCommonSnapshot _ -> EnumSet.of(Role.WORKER);
       case Command.SignOfLife _ -> EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
 
-      // operators only: commands that stall clients, keep or discard data, or permit such actions
+      // operators only: commands that disconnect clients, keep or discard data, or permit such
+      // actions
       case Command.StopVolume _,
           Command.StartVolume _,
           Command.ResetVolume _,

@@ -35,10 +35,14 @@ record SnapshotWork(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVol
                   .snapshot(snapshot.label(), Optional.of(operation.operation()))),
           before -> before);
     } catch (CannotFreezeException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, e.getMessage())
-              .attempted("take a snapshot of " + volume)
-              .next(e.next()));
+      throw hookFailed(volume, e);
     }
+  }
+
+  static RefusedException hookFailed(String volume, CannotFreezeException e) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, e.getMessage())
+            .attempted("take a snapshot of " + volume)
+            .next(e.next()));
   }
 }

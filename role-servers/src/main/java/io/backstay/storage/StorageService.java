@@ -34,6 +34,7 @@ import io.backstay.volume.Operations;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CommonCommand;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.Frame;
 import io.backstay.wire.HashRanges;
@@ -69,6 +70,7 @@ public final class StorageService implements RoleService {
   private final VolumePaths paths;
   private final CommandRights rights;
   private final LoggedCommands loggedCommands;
+  private final CommonSnapshots commonSnapshots;
 
   /**
    * @param memories memory for the tails of logged volumes
@@ -113,6 +115,7 @@ public final class StorageService implements RoleService {
     this.operations =
         new Operations<>(parts, store, new StorageOperations(parts, store, logged), destroying);
     this.loggedCommands = new LoggedCommands(store, operations, logged, destroying);
+    this.commonSnapshots = new CommonSnapshots(parts, store, logged);
     this.targets = new Targets(parts);
   }
 
@@ -192,6 +195,8 @@ public final class StorageService implements RoleService {
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.ForLoggedVolume change ->
           loggedCommands.answer(change, one -> facts(one, Map.of()));
+      
+      case CommonCommand step -> commonSnapshots.answer(step);
       case HashRanges hash -> logged.compared(hash.volume()).hash(hash, parts.pool());
       case HashSource hash -> hashed(hash);
       case DqliteCommand dqlite ->

@@ -82,6 +82,15 @@ public record Cut(
   }
 
   /**
+   * @throws IllegalArgumentException if a snapshot cannot have this label
+   */
+  public static void requireLabel(String label) {
+    if (label.isBlank() || label.length() > LABEL_CHARACTERS_MAX)
+      throw new IllegalArgumentException(
+          "a label must have 1 to %d characters, not '%s'".formatted(LABEL_CHARACTERS_MAX, label));
+  }
+
+  /**
    * A number that distinguishes this cut from another with the same gid. A storage server reissues
    * gids if its disk was replaced by an older copy (rule P3). Half of the number is derived from
    * the position and time; the other half is random.

@@ -452,6 +452,17 @@ public sealed interface Reply {
 
   record SnapshotTaken(Cut cut) implements Reply {}
 
+  /** Whether the volumes are ready to hold their writes for a common snapshot. */
+  record CommonReady(boolean ready) implements Reply {}
+
+  /**
+   * @param since when the last hold began, by the storage server's clock
+   */
+  record WritesHeld(Instant since) implements Reply {}
+
+  /** The durable cuts of a step of a common snapshot, by volume. */
+  record CommonCuts(Map<String, Cut> cuts) implements Reply {}
+
   /** The replies to {@link Command.AskAboutPaths}, in the order of the questions. */
   record Answers(List<Reply> replies) implements Reply {
     public Answers {

@@ -12,7 +12,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -146,10 +145,35 @@ final class Cutter implements Runnable {
    */
   Cut cut(boolean explicit, Optional<String> label, Optional<String> operation)
       throws RefusedException, IOException, InterruptedException {
-    CompletableFuture<Cut> answer = new CompletableFuture<>();
-    place(new UnrecordedCut.Why.Asked(explicit, label, operation, answer));
+    var asked = new UnrecordedCut.Why.Asked();
+    asked
+        .request()
+        .complete(new UnrecordedCut.Request(explicit, label, operation, Optional.empty()));
+    try (var _ = lock.hold()) {
+      requireWorking();
+      placeHere(asked);
+    }
+    wake();
+    return awaitRecorded(asked);
+  }
+
+  /**
+   * Holds new writes and places these cuts at the end of the log. Neither they nor any later cut is
+   * recorded until their requests are complete. The caller must resume the tail.
+   */
+  void holdAndPlace(List<UnrecordedCut.Why.Asked> undecided) throws RefusedException, IOException {
+    try (var _ = lock.hold()) {
+      requireWorking();
+      tail.hold();
+      undecided.forEach(this::placeHere);
+    }
+  }
+
+  /** Waits until a cut whose request is complete has been recorded. */
+  Cut awaitRecorded(UnrecordedCut.Why.Asked asked)
+      throws RefusedException, IOException, InterruptedException {
     try {
-      return answer.get();
+      return asked.answer().get();
     } catch (ExecutionException e) {
       switch (e.getCause()) {
         case RefusedException refused -> throw refused;
@@ -164,7 +188,13 @@ final class Cutter implements Runnable {
         "cannot make a cut of %s: %s".formatted(volume, failed.getMessage()), failed);
   }
 
-  private void place(UnrecordedCut.Why why) throws RefusedException, IOException {
+  /** Call after completing a request. */
+  void wake() {
+    work.open();
+  }
+
+  /** Throws if no cut can be made now. */
+  void requireWorking() throws RefusedException, IOException {
     try (var _ = lock.hold()) {
       Optional<IOException> failure = tail.failure();
       if (failure.isPresent()) throw notMade(failure.get());
@@ -174,9 +204,7 @@ final class Cutter implements Runnable {
       if (placed.size() + due.size() >= ASKED_MAX)
         throw new RefusedException(
             RefusalCode.ALREADY_RUNNING, "too many requests are waiting for a cut of " + volume);
-      placeHere(why);
     }
-    work.open();
   }
 
   /** The caller holds the lock. */
@@ -231,7 +259,7 @@ final class Cutter implements Runnable {
 
   private List<UnrecordedCut> dueNow() {
     try (var _ = lock.hold()) {
-      return List.copyOf(due);
+      return due.stream().takeWhile(UnrecordedCut::isDecided).toList();
     }
   }
 

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 
 /**
  * A volume with a write log. The path of a write:
@@ -67,6 +68,7 @@ public final class LoggedVolume implements Export {
   private final ReentrantLock applying = new ReentrantLock();
 
   private final Time time;
+  private final SteadyClock clock;
   private final List<Thread> threads = new ArrayList<>();
 
   private LoggedVolume(VolumeParts parts, Opening.Opened opened) {
@@ -76,6 +78,7 @@ public final class LoggedVolume implements Export {
     this.data = opened.data();
     this.state = opened.state();
     this.time = parts.time();
+    this.clock = opened.clock();
     this.cuts = opened.cuts();
     LogSettings settings = parts.settings();
     this.cutter = new Cutter(parts.volume(), tail, cuts, opened.clock(), settings, this::sizeBytes);
@@ -211,6 +214,26 @@ public final class LoggedVolume implements Export {
     try {
       Optional<Cut> known = operation.flatMap(cuts::madeBy);
       return known.isPresent() ? known.get() : cutter.cut(true, label, operation);
+    } finally {
+      sessionLock.unlock();
+    }
+  }
+
+  /**
+   * Takes part in a snapshot of several volumes (rule S5), and returns when that has ended. Other
+   * requests for a cut wait meanwhile.
+   *
+   * @param ready receives the cut, whose steps other threads then call
+   * @throws RefusedException {@code not-protected} if no archive receives the log
+   */
+  public void joinCommonSnapshot(Consumer<CommonCut> ready)
+      throws RefusedException, IOException, InterruptedException {
+    sessionLock.lockInterruptibly();
+    try {
+      cutter.requireWorking();
+      CommonCut cut = new CommonCut(parts.volume(), tail, cutter, clock);
+      ready.accept(cut);
+      cut.awaitEnd();
     } finally {
       sessionLock.unlock();
     }

@@ -19,12 +19,30 @@ record UnrecordedCut(
 
     record Size() implements Why {}
 
-    record Asked(
-        boolean explicit,
-        Optional<String> label,
-        Optional<String> operation,
-        CompletableFuture<Cut> answer)
-        implements Why {}
+    /**
+     * @param request incomplete while a {@link CommonCut} has not decided what the cut is
+     */
+    record Asked(CompletableFuture<Request> request, CompletableFuture<Cut> answer) implements Why {
+      Asked() {
+        this(new CompletableFuture<>(), new CompletableFuture<>());
+      }
+    }
+  }
+
+  /**
+   * @param time replaces the time at which the cut was placed; no write may lie between the two
+   */
+  record Request(
+      boolean explicit,
+      Optional<String> label,
+      Optional<String> operation,
+      Optional<Instant> time) {
+    static final Request ORDINARY =
+        new Request(false, Optional.empty(), Optional.empty(), Optional.empty());
+  }
+
+  boolean isDecided() {
+    return !(why instanceof Why.Asked asked) || asked.request.isDone();
   }
 
   UnrecordedCut with(Optional<Instant> first) {
@@ -32,10 +50,14 @@ record UnrecordedCut(
   }
 
   Wanted wanted() {
-    return why instanceof Why.Asked asked
-        ? new Wanted(
-            lsid, time, firstWrite, asked.explicit, asked.label, asked.operation, volumeBytes)
-        : new Wanted(
-            lsid, time, firstWrite, false, Optional.empty(), Optional.empty(), volumeBytes);
+    Request request = why instanceof Why.Asked asked ? asked.request.resultNow() : Request.ORDINARY;
+    return new Wanted(
+        lsid,
+        request.time.orElse(time),
+        firstWrite,
+        request.explicit,
+        request.label,
+        request.operation,
+        volumeBytes);
   }
 }
