@@ -138,7 +138,7 @@ public final class ServerCalls {
   }
 
   /** The failure for a call that timed out waiting for a reply (see {@link ShortActivities}). */
-  private static ApplicationFailure silent(String server) {
+  static ApplicationFailure silent(String server) {
     return RefusalFailure.of(
         Refusal.of(RefusalCode.UNREACHABLE, server + " cannot be reached: it does not answer")
             .next("Backstay will retry until the server responds"),

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
@@ -55,6 +56,7 @@ final class MemoryServer {
   private final Time time;
   private final MemoryServers group;
   private final MemoryExports exports;
+  private final Map<String, Instant> commonTimes = new HashMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
   private final Map<String, Long> partial = new HashMap<>();
 
@@ -108,6 +110,7 @@ final class MemoryServer {
       case Command.CloseExport close -> exports.close(close);
       case Command.ListExports list -> exports.list(list);
       case DqliteCommand dqlite -> answer(dqlite);
+      case CommonCommand step -> answer(step);
       case Command.Kick _ -> new Reply.Done();
       case Command.Describe _ ->
           new Reply.ServerFacts(
@@ -138,6 +141,40 @@ final class MemoryServer {
       }
       default -> throw new RefusedException(RefusalCode.UNSUPPORTED, "not for " + record.name());
     };
+  }
+
+  private Reply answer(CommonCommand command) throws RefusedException {
+    for (String volume : command.part().volumes()) requireVolume(volume);
+    return switch (command) {
+      case CommonCommand.PrepareCommon _, CommonCommand.AbandonCommon _ -> new Reply.Done();
+      case CommonCommand.AwaitCommon _ -> new Reply.CommonReady(true);
+      case CommonCommand.HoldWrites _ -> new Reply.WritesHeld(time.now());
+      case CommonCommand.ReleaseWrites(var part, Instant at) -> {
+        commonTimes.put(part.attempt(), at);
+        yield commonCuts(part, volume -> cut(volume, at, false, Optional.empty(), Duration.ZERO));
+      }
+      case CommonCommand.RecordCommon(var part, Optional<String> label) ->
+          commonCuts(part, volume -> group.send(volume, commonTimes.get(part.attempt()), label));
+    };
+  }
+
+  private static Reply commonCuts(CommonCommand.Part part, Function<String, Point> make) {
+    Map<String, Cut> cuts = new TreeMap<>();
+    for (String volume : part.volumes()) {
+      Point it = make.apply(volume);
+      cuts.put(
+          volume,
+          new Cut(
+              1,
+              it.gid(),
+              it.gid(),
+              it.time(),
+              Optional.empty(),
+              it.explicit(),
+              it.label(),
+              Optional.empty()));
+    }
+    return new Reply.CommonCuts(cuts);
   }
 
   /** Uses real files, because there is no other implementation. */

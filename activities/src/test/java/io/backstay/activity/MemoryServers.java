@@ -519,4 +519,11 @@ public final class MemoryServers implements Servers {
   public synchronized CatalogView catalog() {
     return catalog.view(time.now());
   }
+
+  /** Puts a snapshot on its way to a0. */
+  Point send(String volume, Instant at, Optional<String> label) {
+    Point point = server("a0").cut(volume, at, true, label, Duration.ZERO);
+    server("a0").points.send(volume, point);
+    return point;
+  }
 }

@@ -366,7 +366,7 @@ public final class VolumeDiagnosis {
       case "VerifyRestore" -> new VerifyRestore.Input(volume, null, archive);
       case "VerifySource" -> new VerifySource.Input(volume, archive, null);
       case "HashBackup" -> new HashBackup.Input(volume, null, archive);
-      case "Snapshot" -> new Snapshot.Input(volume, null, null, null);
+      case "Snapshot", "CommonSnapshot" -> new Snapshot.Input(volume, null, null, null);
       default -> new FullBackup.Input(volume, null, archive);
     };
   }

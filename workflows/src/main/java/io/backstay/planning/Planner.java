@@ -19,6 +19,7 @@ import io.backstay.policy.ArchiveChoice;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ChangePrimaryPlan;
 import io.backstay.policy.ClearVolumePlan;
+import io.backstay.policy.CommonSnapshotPlan;
 import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
@@ -54,6 +55,7 @@ import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.ChangeStandby;
 import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.CommonSnapshot;
 import io.backstay.workflow.Drain;
 import io.backstay.workflow.DrainVolume;
 import io.backstay.workflow.ForEachVolume;
@@ -190,15 +192,16 @@ public final class Planner implements PlanActivities {
               ? volumes.stream().filter(machines.detached()::contains).toList()
               : List.of();
       detached.forEach(volumes::remove);
-      for (String volume : volumes) {
+      List<String> selected = List.copyOf(volumes);
+      for (String volume : input.isCommon() ? List.of(String.join(",", selected)) : selected) {
+        ProtectionRecord record =
+            view.volumes().get(input.isCommon() ? selected.getFirst() : volume);
         Map<String, Object> fields = input.fields(volume);
         // A volume with no point to compare with, such as a new one, needs a full backup.
         String other = unsaved.contains(volume) ? FullBackup.class.getSimpleName() : null;
         RunInput<?> each = read(other == null ? type : RunType.named(other).orElseThrow(), fields);
         String machine =
-            BACKUPS.contains(input.run())
-                ? view.volumes().get(volume).source().machine().orElse(null)
-                : null;
+            BACKUPS.contains(input.run()) ? record.source().machine().orElse(null) : null;
         runs.add(
             new ForEachPlan.Each(
                 volume,
@@ -207,7 +210,7 @@ public final class Planner implements PlanActivities {
                 null,
                 other,
                 machine,
-                ForEachPlan.servers(input.run(), input.with(), view.volumes().get(volume))));
+                ForEachPlan.servers(input.run(), input.with(), record)));
       }
       return new ForEachPlan(
           head(),
@@ -580,5 +583,11 @@ public final class Planner implements PlanActivities {
   public SnapshotPlan snapshot(Snapshot.Input input) {
     ProtectionRecord record = calls.volume(input.volume());
     return chosen(() -> SnapshotPlan.choose(head(), record));
+  }
+
+  @Override
+  public CommonSnapshotPlan commonSnapshot(CommonSnapshot.Input input) {
+    List<ProtectionRecord> records = input.names().stream().map(calls::volume).toList();
+    return chosen(() -> CommonSnapshotPlan.choose(head(), input.volume(), records));
   }
 }

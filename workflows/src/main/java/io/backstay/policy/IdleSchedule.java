@@ -34,6 +34,7 @@ public record IdleSchedule(
     NEEDS_LOG
   }
 
+  private static final Set<String> SNAPSHOTS = Set.of("Snapshot", "CommonSnapshot");
   private static final Set<String> READING = Set.of("Retain", "RestoreDrill", "VerifyRestore");
 
   public IdleSchedule {
@@ -83,7 +84,7 @@ public record IdleSchedule(
       case NO_COPY ->
           record ->
               READING.contains(run) && !archive.isEmpty() && !record.copies().contains(archive);
-      case NEEDS_LOG -> record -> run.equals("Snapshot") && record.kind() == VolumeKind.PLAIN;
+      case NEEDS_LOG -> record -> SNAPSHOTS.contains(run) && record.kind() == VolumeKind.PLAIN;
       case NO_VOLUME_MATCHES, UNKNOWN_ARCHIVE -> _ -> false;
     };
   }

@@ -1,5 +1,6 @@
 package io.backstay.worker;
 
+import io.backstay.activity.CommonSnapshotCalls;
 import io.backstay.activity.Comparisons;
 import io.backstay.activity.DqliteRecoveries;
 import io.backstay.activity.Holders;
@@ -50,6 +51,7 @@ final class Registration {
         new Reservations(calls, holders),
         new OperationCalls(calls, time, new StallAlarms(metrics, time), holders),
         new PointCalls(calls, time),
+        new CommonSnapshotCalls(calls, time),
         new Comparisons(calls, time),
         new DqliteRecoveries(calls, time),
         new MachineCalls(calls),

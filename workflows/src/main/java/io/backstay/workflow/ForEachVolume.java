@@ -40,6 +40,7 @@ public interface ForEachVolume extends Run {
     public static final Set<String> RUNS =
         Set.of(
             "ChangePrimary",
+            "CommonSnapshot",
             "FullBackup",
             "HashBackup",
             "MachineDrill",
@@ -108,11 +109,16 @@ public interface ForEachVolume extends Run {
           .collect(Collectors.toSet());
     }
 
+    /** Whether all volumes share one run, which gets their names separated by commas (rule S5). */
+    public boolean isCommon() {
+      return run.equals("CommonSnapshot");
+    }
+
     /** The input of the run for one volume. */
     public Map<String, Object> fields(String volume) {
       Map<String, Object> fields = new TreeMap<>(with);
       fields.remove(RetentionSchedules.AUTOMATIC); // This field only selects the volumes.
-      fields.put("volume", volume);
+      fields.put(isCommon() ? "volumes" : "volume", volume);
       return fields;
     }
 

@@ -4,6 +4,7 @@ import io.backstay.policy.AddVolumePlan;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ChangePrimaryPlan;
 import io.backstay.policy.ClearVolumePlan;
+import io.backstay.policy.CommonSnapshotPlan;
 import io.backstay.policy.DrainPlan;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.FullBackupPlan;
@@ -139,6 +140,9 @@ public interface PlanActivities {
 
   @ActivityMethod(name = "PlanSnapshot")
   SnapshotPlan snapshot(Snapshot.Input input);
+
+  @ActivityMethod(name = "PlanCommonSnapshot")
+  CommonSnapshotPlan commonSnapshot(CommonSnapshot.Input input);
 
   @ActivityMethod(name = "PlanRecoverRaft")
   RaftPlan recoverRaft(RecoverRaft.Input input);

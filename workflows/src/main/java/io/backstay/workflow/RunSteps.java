@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.activity.CommonSnapshotActivities;
 import io.backstay.activity.ComparisonActivities;
 import io.backstay.activity.ComparisonActivities.Compared;
 import io.backstay.activity.ComparisonActivities.Twins;
@@ -24,6 +25,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RecoveryPlan;
+import io.backstay.policy.SnapshotPlan;
 import io.temporal.activity.ActivityCancellationType;
 import io.temporal.activity.ActivityOptions;
 import io.temporal.common.RetryOptions;
@@ -301,6 +303,25 @@ final class RunSteps {
     String archive = result(() -> stub(PointActivities.class, WATCH, waiting).awaitPoint(point));
     notes.did("%s can restore %s at gid %d".formatted(archive, point.volume(), point.gid()));
     return archive;
+  }
+
+  /** Like {@link #untilRestorable(PointActivities.Awaited)}, for a snapshot that was just taken. */
+  String untilRestorable(SnapshotPlan plan, Cut cut) {
+    return untilRestorable(
+        new PointActivities.Awaited(
+            plan.volume(),
+            cut.gid(),
+            plan.archives(),
+            Optional.of(plan.storage()),
+            Optional.of(cut.time())));
+  }
+
+  /** Makes one attempt at a common snapshot (rule S5). */
+  CommonSnapshotActivities.Attempt takeTogether(CommonSnapshotActivities.Together together) {
+    String doing = "taking a common snapshot of " + input.volume();
+    notes.at(doing);
+    return result(
+        () -> stub(CommonSnapshotActivities.class, WATCH, doing).takeCommonSnapshot(together));
   }
 
   /**

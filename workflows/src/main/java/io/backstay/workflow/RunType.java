@@ -21,6 +21,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<? extends Run> w
           new RunType(ChangeStandby.Input.class, ChangeStandby.Workflow.class),
           new RunType(CheckObjects.Input.class, CheckObjects.Workflow.class),
           new RunType(ClearVolume.Input.class, ClearVolumeWorkflow.class),
+          new RunType(CommonSnapshot.Input.class, CommonSnapshot.Workflow.class),
           new RunType(DeletePoint.Input.class, DeletePoint.Workflow.class),
           new RunType(Drain.Input.class, Drain.Workflow.class),
           new RunType(DrainVolume.Input.class, DrainVolume.Workflow.class),

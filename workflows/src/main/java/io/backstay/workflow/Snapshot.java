@@ -1,7 +1,6 @@
 package io.backstay.workflow;
 
 import io.backstay.activity.OperationActivities.Order;
-import io.backstay.activity.PointActivities.Awaited;
 import io.backstay.model.Cut;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
@@ -32,10 +31,7 @@ public interface Snapshot extends Run {
     public Input {
       Names.require("volume", volume);
       await = Objects.requireNonNullElse(await, true);
-      if (label != null && (label.isBlank() || label.length() > Cut.LABEL_CHARACTERS_MAX))
-        throw new IllegalArgumentException(
-            "a label must have 1 to %d characters, not '%s'"
-                .formatted(Cut.LABEL_CHARACTERS_MAX, label));
+      if (label != null) Cut.requireLabel(label);
       if (request != null) Names.require("request", request);
     }
 
@@ -85,7 +81,7 @@ public interface Snapshot extends Run {
       String doing = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
       Cut cut = steps.carryOut(order, doing, WorkResult.SnapshotMade.class).cut();
       Optional<String> archive =
-          input.await() ? Optional.of(archiveOf(cut, plan)) : Optional.empty();
+          input.await() ? Optional.of(steps.untilRestorable(plan, cut)) : Optional.empty();
       steps.notes().over();
       return new Result(
           plan.volume(),
@@ -94,16 +90,6 @@ public interface Snapshot extends Run {
           cut.label().orElse(null),
           archive.isPresent(),
           archive.orElse(null));
-    }
-
-    private String archiveOf(Cut cut, SnapshotPlan plan) {
-      return steps.untilRestorable(
-          new Awaited(
-              plan.volume(),
-              cut.gid(),
-              plan.archives(),
-              Optional.of(plan.storage()),
-              Optional.of(cut.time())));
     }
   }
 }

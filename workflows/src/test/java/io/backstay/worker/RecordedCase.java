@@ -44,11 +44,15 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
   private static final List<Scenario> EACH =
       Scenario.ALL.stream().filter(scenario -> !LOGGED.contains(scenario)).toList();
 
+  /** The runs that start an operation at a server. */
+  private static final List<Scenario> STARTING =
+      EACH.stream().filter(scenario -> !scenario.equals(Scenario.COMMON_SNAPSHOT)).toList();
+
   static final List<RecordedCase> ALL =
       List.of(
           new RecordedCase("completed", EACH, RecordedCase::completed),
-          new RecordedCase("refused", EACH, RecordedCase::refused),
-          new RecordedCase("cancelled", EACH, RecordedCase::cancelled),
+          new RecordedCase("refused", STARTING, RecordedCase::refused),
+          new RecordedCase("cancelled", STARTING, RecordedCase::cancelled),
           new RecordedCase("logged-completed", LOGGED, RecordedCase::completed),
           new RecordedCase("logged-again", LOGGED, RecordedCase::again),
           new RecordedCase(
@@ -80,7 +84,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
               RecordedCase::superseded),
           new RecordedCase(
               "cancelled-waiting",
-              List.of(Scenario.SNAPSHOT, Scenario.LOGGED_BACKUP),
+              List.of(Scenario.SNAPSHOT, Scenario.COMMON_SNAPSHOT, Scenario.LOGGED_BACKUP),
               RecordedCase::cancelledWaiting),
           new RecordedCase("not-awaited", List.of(Scenario.SNAPSHOT), RecordedCase::notAwaited),
           new RecordedCase("already-running", List.of(FULL_BACKUP), RecordedCase::alreadyRunning),

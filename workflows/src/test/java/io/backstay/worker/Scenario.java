@@ -16,6 +16,7 @@ import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.ChangeStandby;
 import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.CommonSnapshot;
 import io.backstay.workflow.DeletePoint;
 import io.backstay.workflow.Drain;
 import io.backstay.workflow.DrainVolume;
@@ -204,6 +205,13 @@ record Scenario(
           // A snapshot that was already taken may be in transit.
           servers -> servers.points("log0").size() == 4);
 
+  static final Scenario COMMON_SNAPSHOT =
+      new Scenario(
+          "common-snapshot",
+          new CommonSnapshot.Input("log0", "before-upgrade", null, null),
+          SNAPSHOT.done(),
+          SNAPSHOT.undone());
+
   static final Scenario APPLY =
       new Scenario(
           "apply",
@@ -390,6 +398,7 @@ record Scenario(
           RESIZE,
           SET_VOLUME,
           SNAPSHOT,
+          COMMON_SNAPSHOT,
           APPLY,
           MERGE,
           HASH_BACKUP,

@@ -18,6 +18,7 @@ import io.backstay.workflow.ChangePrimary;
 import io.backstay.workflow.ChangeStandby;
 import io.backstay.workflow.CheckObjects;
 import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.CommonSnapshot;
 import io.backstay.workflow.DeletePoint;
 import io.backstay.workflow.Drain;
 import io.backstay.workflow.ForEachVolume;
@@ -185,6 +186,12 @@ public final class ResultTexts {
                       "%s: %s %s, was %s"
                           .formatted(r.volume(), change.setting(), change.to(), change.from()))
                   .collect(Collectors.joining("\n"));
+          case CommonSnapshot.Result r ->
+              r.snapshots().stream()
+                      .map(one -> of(one).orElseThrow() + "\n")
+                      .collect(Collectors.joining())
+                  + "to restore this instant, use for each volume: --at "
+                  + r.time();
           case Snapshot.Result r ->
               "%s: gid %d, %s%s, %s"
                   .formatted(

@@ -1,16 +1,20 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.terminal.MissingAnswers;
 import io.backstay.client.point.PointClient;
 import io.backstay.seam.Time;
+import io.backstay.workflow.CommonSnapshot;
 import io.backstay.workflow.Snapshot;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** {@code snapshot take | enable | disable}. */
 @Command(
@@ -30,13 +34,20 @@ public final class SnapshotCommands {
   @Command(
       name = "take",
       description =
-          "Take a snapshot of a logged volume. The snapshot contains all previously"
-              + " acknowledged writes. The command returns when an archive can restore the"
-              + " snapshot. Merges keep snapshots.",
-      footer = "  backstay snapshot take vol0 --label before-upgrade")
-  public static final class Take extends VolumeCommand {
+          "Take a snapshot of logged volumes. The snapshot contains all previously"
+              + " acknowledged writes. Several volumes are captured at the same instant; their"
+              + " writes wait meanwhile, for at most a second. The command returns when an archive"
+              + " can restore the snapshot. Merges keep snapshots.",
+      footer = {
+        "  backstay snapshot take vol0 --label before-upgrade",
+        "  backstay snapshot take db-data db-wal --label before-upgrade"
+      })
+  public static final class Take extends ShellCommand {
     private static final DateTimeFormatter MOMENT =
         DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
+
+    @Parameters(paramLabel = "NAME", arity = "1..*", description = "Names of the volumes.")
+    private List<String> volumes;
 
     @Option(
         names = "--label",
@@ -52,8 +63,12 @@ public final class SnapshotCommands {
 
     @Override
     public Integer call() throws Exception {
-      Snapshot.Input input = new Snapshot.Input(volume, label, !noWait, request(shell.time()));
-      return run(input);
+      String names = String.join(",", volumes);
+      String request = request(shell.time());
+      return run(
+          names.contains(",")
+              ? new CommonSnapshot.Input(names, label, !noWait, request)
+              : new Snapshot.Input(names, label, !noWait, request));
     }
 
     /** A unique id, because attaching to an earlier run would yield an older snapshot. */

@@ -28,6 +28,7 @@ import picocli.CommandLine.Parameters;
       "  backstay schedule add offsite --run replicate --to a1 --volumes 'db-*' --every 1h",
       "  backstay schedule add nightly --run backup --volumes vol0,vol1 --at 23:30",
       "  backstay schedule add hourly --run backup-hash --volumes '*' --every 1h --at-once 8",
+      "  backstay schedule add db --run common-snapshot --volumes db-data,db-wal --every 1h",
       "  backstay schedule add check --run verify --volumes '*' --at 04:00 --time-zone UTC",
       "  backstay schedule add boot-test --run drill-vm --volumes 'vm:*' --every 7d",
       "  backstay schedule add quiet-hours --run replicate --to a1 --volumes '*' --every 1h"

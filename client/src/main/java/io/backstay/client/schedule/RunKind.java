@@ -3,6 +3,7 @@ package io.backstay.client.schedule;
 /** The kinds of run that a schedule can start, with their command-line names. */
 public enum RunKind {
   SNAPSHOT("snapshot", "Snapshot"),
+  COMMON_SNAPSHOT("common-snapshot", "CommonSnapshot"),
   BACKUP("backup", "FullBackup"),
   BACKUP_HASH("backup-hash", "HashBackup"),
   REPLICATE("replicate", "Replicate"),
