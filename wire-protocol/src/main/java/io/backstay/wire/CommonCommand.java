@@ -25,15 +25,12 @@ public sealed interface CommonCommand extends Command.ForCommonSnapshot {
    * @param attempt a random id
    */
   record Part(String attempt, List<String> volumes) {
-    public static final int VOLUMES_MAX = 32;
 
     public Part {
       Names.require("attempt", attempt);
       volumes = List.copyOf(volumes);
       volumes.forEach(volume -> Names.require("volume", volume));
-      if (volumes.isEmpty() || volumes.size() > VOLUMES_MAX)
-        throw new IllegalArgumentException(
-            "a part cannot have %d volumes".formatted(volumes.size()));
+      if (volumes.isEmpty()) throw new IllegalArgumentException("a part needs a volume");
     }
   }
 

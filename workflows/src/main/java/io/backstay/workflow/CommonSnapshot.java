@@ -9,7 +9,6 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.CommonSnapshotPlan;
 import io.backstay.policy.SnapshotPlan;
-import io.backstay.wire.CommonCommand;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Duration;
@@ -36,7 +35,7 @@ public interface CommonSnapshot extends Run {
    */
   record Input(String volumes, String label, Boolean await, String request)
       implements RunInput<Result> {
-    private static final int VOLUMES_MAX = CommonCommand.Part.VOLUMES_MAX;
+    private static final int VOLUMES_MAX = 32;
     private static final int ID_CHARACTERS_MAX = 200;
 
     public Input {

@@ -156,7 +156,7 @@ class StolenGatewayTest {
     if (type == Optional.class) return Optional.empty();
     if (type == List.class && name.equals("nodes"))
       return List.of(example(DqliteExchange.Node.class, "path"));
-    if (type == List.class) return name.equals("archives") ? List.of("vol0") : List.of();
+    if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
     if (type == Signed.class) return record;
     if (type == Bytes.class) return Bytes.of(new byte[16]);

@@ -3,7 +3,7 @@ package io.backstay.client.schedule;
 /** The kinds of run that a schedule can start, with their command-line names. */
 public enum RunKind {
   SNAPSHOT("snapshot", "Snapshot"),
-  COMMON_SNAPSHOT("common-snapshot", "CommonSnapshot"),
+
   BACKUP("backup", "FullBackup"),
   BACKUP_HASH("backup-hash", "HashBackup"),
   REPLICATE("replicate", "Replicate"),
@@ -11,7 +11,8 @@ public enum RunKind {
   VERIFY("verify", "VerifyRestore"),
   VERIFY_SOURCE("verify-source", "VerifySource"),
   DRILL("drill", "RestoreDrill"),
-  DRILL_VM("drill-vm", "MachineDrill");
+  DRILL_VM("drill-vm", "MachineDrill"),
+  COMMON_SNAPSHOT("common-snapshot", "CommonSnapshot");
 
   private final String word;
 
