@@ -143,8 +143,9 @@ export const coversAll = () => session.pass?.volumes === '*';
  *
  * @param path null to read nothing
  * @param delay waits this long first, so that a path that changes quickly is read only once
+ * @param within how long the answer may take
  */
-export function useAnswer(path, { every = 0, delay = 0 } = {}) {
+export function useAnswer(path, { every = 0, delay = 0, within = ANSWER_WITHIN } = {}) {
   const [answer, setAnswer] = useState({});
   useEffect(() => {
     if (!path) return undefined;
@@ -155,7 +156,7 @@ export function useAnswer(path, { every = 0, delay = 0 } = {}) {
       if (document.hidden) {
         next = SECOND;
       } else {
-        const signal = AbortSignal.any([left.signal, AbortSignal.timeout(ANSWER_WITHIN)]);
+        const signal = AbortSignal.any([left.signal, AbortSignal.timeout(within)]);
         const result = await send('GET', path, { signal })
           .then(response => response.json())
           .then(

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from '/vendor/hooks.js';
 import { may, now, session, useAnswer, volumePath } from './api.js';
 import { el, joined } from './dom.js';
 import { download, refusal } from './download.js';
-import { bytes, clock, count, date, full, minute, zone } from './format.js';
+import { SECOND, bytes, clock, count, date, full, minute, zone } from './format.js';
 import { live } from './live.js';
 import { momentField, useChosenPoint } from './moment.js';
 import {
@@ -25,10 +25,25 @@ import { findRow, rowLink } from './rows.js';
 import { diskChoice, noSuchVolume } from './volume.js';
 
 const PAGE_SIZE = 100;
+const VERSIONS_WITHIN = 600 * SECOND;
 const ICONS = { directory: 'dir', file: 'file', link: 'link', other: 'file' };
 
 const join = (directory, name) => `${directory.replace(/\/$/, '')}/${name}`;
 const modified = time => (time ? `${date(time)}, ${clock(time).slice(0, 5)} ${zone(time)}` : '');
+
+/** The name is such as 2, vg/root or 2:@home. */
+function partitionName(name) {
+  if (name.includes(':')) return `Subvolume ${name}`;
+  if (name.includes('/')) return `Logical volume ${name}`;
+  return name === '0' ? 'Whole disk' : `Partition ${name}`;
+}
+
+/** Whether the archive starts a virtual machine for each point that it reads (rule V15). */
+const isSlow = ({ place, partitions }) =>
+  partitions.some(
+    one =>
+      one.name === place.partition && (one.name.includes('/') || /^(xfs|btrfs)$/.test(one.type)),
+  );
 
 /** A filter field, and the part of the items that is drawn. */
 function useFiltered(items, label) {
@@ -102,6 +117,7 @@ function PointFiles({ row, volume, parameters }) {
     volume,
     path,
     place: { ...place, partition: data?.partition ?? partition },
+    partitions: listing.data?.partitions ?? [],
     // Links name the point, so that browsing stays in it while newer points arrive.
     to: changed =>
       link('files', volume, {
@@ -158,7 +174,7 @@ function PointFiles({ row, volume, parameters }) {
 
 function Directory({ here, listing, data, file }) {
   const { field, shown, more } = useFiltered(data?.entries ?? [], 'Filter this folder');
-  const partitions = listing.data?.partitions ?? [];
+  const { partitions } = here;
   const isOpen = data?.partition != null;
   const section = useRef();
   useEffect(() => {
@@ -191,7 +207,7 @@ function Directory({ here, listing, data, file }) {
     listing.error
       ? failure(listing.error)
       : !data
-        ? loading('Reading the file system…')
+        ? loading('Reading the file system… With LVM, XFS or Btrfs, this can take half a minute.')
         : !isOpen
           ? partitionTable(here, partitions)
           : shown.length === 0
@@ -216,14 +232,14 @@ function Directory({ here, listing, data, file }) {
 }
 
 function pathLinks(here, partitions) {
-  const number = here.place.partition;
+  const chosen = here.place.partition;
   const folders = here.path.split('/').filter(Boolean);
   const roots =
     partitions.length < 2
       ? [['Top', { path: '' }]]
       : [
           ['Partitions', { path: '', partition: '' }],
-          number != null && [`Partition ${number}`, { path: '' }],
+          chosen != null && [partitionName(chosen), { path: '' }],
         ].filter(Boolean);
   const all = [
     ...roots,
@@ -243,12 +259,12 @@ function partitionTable(here, partitions) {
   return table(
     [['Partition'], ['File system'], ['Size', 'r']],
     partitions.map(one => ({
-      key: one.number,
+      key: one.name,
       cells: [
         el(
           'a.i.vol',
-          { href: here.to({ partition: one.number, path: '' }) },
-          joined([`Partition ${one.number}`, one.label]),
+          { href: here.to({ partition: one.name, path: '' }) },
+          joined([partitionName(one.name), one.label]),
         ),
         one.type ?? 'unknown',
         bytes(one.sizeBytes),
@@ -259,7 +275,7 @@ function partitionTable(here, partitions) {
 
 function entryRow(here, entry, file) {
   // Naming the only partition would change the request, and so read the folder again.
-  const partition = here.place.partition || undefined;
+  const partition = here.partitions.length > 1 ? here.place.partition : undefined;
   const href = here.to(
     entry.kind === 'directory'
       ? { partition, path: join(here.path, entry.name) }
@@ -319,10 +335,17 @@ function File({ here, data, name }) {
 /** Consecutive points in which the file has the same size and time are shown as one version. */
 function Versions({ here, path, entry }) {
   const [loaded, setLoaded] = useState([]);
+  const [isWanted, setWanted] = useState(!isSlow(here));
   const gid = loaded.at(-1)?.gid ?? here.place.gid;
   const { data, error, isCurrent } = useAnswer(
-    volumePath(here.volume, '/versions', { ...here.place, gid, path }),
+    isWanted ? volumePath(here.volume, '/versions', { ...here.place, gid, path }) : null,
+    { within: VERSIONS_WITHIN },
   );
+  if (!isWanted)
+    return [
+      el('p.note', 'Reading earlier points of this file system can take a few minutes.'),
+      el('button#show-versions', { onClick: () => setWanted(true) }, 'Read earlier points'),
+    ];
   const page = isCurrent && data ? data.filter(one => one.gid < gid) : [];
   const versions = [];
   for (const one of [{ gid: here.place.gid, entry }, ...loaded, ...page]) {
@@ -372,7 +395,8 @@ function Versions({ here, path, entry }) {
 }
 
 /** The path must come from the gateway's answer: anybody can make a link with any text in it. */
-function terminal({ volume, place }, path) {
+function terminal({ volume, place, partitions }, path) {
+  const isNamed = partitions.length > 1 && partitions.some(one => one.name === place.partition);
   return [
     el('h3', 'The same in a terminal'),
     command(
@@ -383,7 +407,7 @@ function terminal({ volume, place }, path) {
         path,
         '--gid',
         place.gid,
-        Number(place.partition) > 0 && ['--partition', place.partition],
+        isNamed && ['--partition', place.partition],
         '--to',
         '.',
       ),

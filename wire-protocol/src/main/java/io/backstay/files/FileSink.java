@@ -16,6 +16,17 @@ public interface FileSink {
    */
   void begin(FileEntry entry, int mode) throws RefusedException, IOException, InterruptedException;
 
+  /**
+   * Begins a file that has several names. Its content follows each time, because not every sink can
+   * make hard links.
+   *
+   * @param inode the same for all names of the file
+   */
+  default void beginHardLink(FileEntry entry, int mode, String inode)
+      throws RefusedException, IOException, InterruptedException {
+    begin(entry, mode);
+  }
+
   /** The buffer is valid only during the call. */
   void bytes(ByteBuffer bytes) throws RefusedException, IOException, InterruptedException;
 

@@ -4,19 +4,23 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Optional;
 
 /**
- * A part of a disk that may have a file system.
+ * A part of a disk that may have a file system: a partition, a logical volume or a Btrfs subvolume.
  *
- * @param number the Linux partition number; 0 if the disk has no partitions
- * @param type name that {@code blkid} uses, such as ext4, ntfs, LVM2_member; empty if not known
+ * @param name such as "2" for a partition, "0" for a disk without partitions, "vg/root" for a
+ *     logical volume, and "2:@home" for a subvolume
+ * @param type name that {@code blkid} uses, such as ext4, ntfs, LVM2_member; "incomplete" for a
+ *     logical volume that is partly on another disk; empty if not known
  * @param label the file system's label
  */
 public record Partition(
-    int number,
-    long offset,
+    String name,
     long sizeBytes,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> type,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> label) {
-  public boolean isWholeDisk() {
-    return number == 0;
+  public static final String WHOLE_DISK = "0";
+
+  /** How messages call it. */
+  public String words() {
+    return name.equals(WHOLE_DISK) ? "the whole disk" : "partition " + name;
   }
 }

@@ -473,7 +473,7 @@ public sealed interface Message {
       long gid,
       Optional<Signed> pass,
       Wanted wanted,
-      Optional<Integer> partition,
+      Optional<String> partition,
       String path,
       long limit)
       implements Message {
@@ -498,14 +498,17 @@ public sealed interface Message {
    * @param repaired whether the file system could only be read after a repair
    */
   record FilesFound(
-      List<Partition> partitions, Optional<Integer> partition, FileEntry entry, boolean repaired)
+      List<Partition> partitions, Optional<String> partition, FileEntry entry, boolean repaired)
       implements Message {}
 
   /** Some entries of a directory, or the file itself. */
   record FilesListed(List<FileEntry> entries) implements Message {}
 
-  /** See {@link io.backstay.files.FileSink#begin}. */
-  record FileBegin(FileEntry entry, int mode) implements Message {}
+  /**
+   * See {@link io.backstay.files.FileSink#begin} and {@link
+   * io.backstay.files.FileSink#beginHardLink}.
+   */
+  record FileBegin(FileEntry entry, int mode, Optional<String> inode) implements Message {}
 
   /** The payload contains the next bytes of the file. */
   record FileBytes() implements Message {}

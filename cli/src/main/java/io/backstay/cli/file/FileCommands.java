@@ -54,10 +54,11 @@ public final class FileCommands {
 
     @Option(
         names = "--partition",
-        paramLabel = "N",
+        paramLabel = "P",
         description =
-            "Search only this partition. Default: the partition that contains the" + " path.")
-    private Optional<Integer> partition = Optional.empty();
+            "Search only this partition, logical volume or Btrfs subvolume, such as 2, vg/root or"
+                + " 2:@home. Default: the one that contains the path.")
+    private Optional<String> partition = Optional.empty();
 
     @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
     private String archive;
@@ -99,7 +100,7 @@ public final class FileCommands {
         long gid,
         Instant time,
         List<Partition> partitions,
-        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Integer> partition,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> partition,
         String path,
         List<FileEntry> entries) {}
 
@@ -128,7 +129,7 @@ public final class FileCommands {
       Table table = new Table("partition", "size", "content", "label");
       for (Partition one : listed.partitions())
         table.row(
-            one.number(),
+            one.name(),
             Quantity.bytes(one.sizeBytes()),
             one.type().orElse(null),
             one.label().orElse(null));
@@ -174,14 +175,14 @@ public final class FileCommands {
     private Path to;
 
     /**
-     * @param partition 0 if the disk has no partitions
+     * @param partition "0" if the disk has no partitions
      * @param problem describes any data that is missing or incomplete
      */
     record Got(
         String volume,
         long gid,
         Instant time,
-        int partition,
+        String partition,
         String path,
         String to,
         long files,

@@ -111,7 +111,7 @@ class FileClientTest {
     send(
         new Message.FilesFound(
             List.of(),
-            Optional.of(0),
+            Optional.of("0"),
             new FileEntry("etc", kind, 0, Optional.empty(), Optional.empty()),
             false));
   }
@@ -120,7 +120,8 @@ class FileClientTest {
     send(
         new Message.FileBegin(
             new FileEntry(path, FileEntry.Kind.FILE, sizeBytes, Optional.empty(), Optional.empty()),
-            04755));
+            04755,
+            Optional.empty()));
   }
 
   private void bytes(String text) {
@@ -139,7 +140,8 @@ class FileClientTest {
         new Message.FileBegin(
             new FileEntry(
                 path, FileEntry.Kind.LINK, 0, Optional.empty(), Optional.of(target.toString())),
-            0777));
+            0777,
+            Optional.empty()));
   }
 
   private FileClient.Got get() throws Exception {
@@ -170,7 +172,7 @@ class FileClientTest {
 
   @Test
   void nothingIsDownloadedFromAFileSystemThatNeededARepair() {
-    send(new Message.FilesFound(List.of(), Optional.of(0), FileEntry.directory("etc"), true));
+    send(new Message.FilesFound(List.of(), Optional.of("0"), FileEntry.directory("etc"), true));
     send(END);
 
     assertThatThrownBy(this::download).hasMessageContaining("the file system is damaged");

@@ -14,10 +14,13 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HexFormat;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -33,12 +36,21 @@ import java.util.stream.Stream;
 public final class Extraction implements FileSink, Closeable {
   private static final String INCOMPLETE = ".incomplete";
 
+  /** Further files with several names become separate copies. */
+  private static final int LINKED_MAX = 200_000;
+
   private final Path target;
   private final Path work;
   private final Path top;
 
   /** Their times and permissions are set last, children first. */
   private final NavigableMap<Path, Attributes> directories = new TreeMap<>();
+
+  /** The first name of each file that has several, by inode. */
+  private final Map<String, Path> linked = new HashMap<>();
+
+  /** Whether the content that arrives belongs to a hard link, which already has it. */
+  private boolean isLinked;
 
   private Optional<Writing> writing = Optional.empty();
   private Optional<String> renamed = Optional.empty();
@@ -91,13 +103,43 @@ public final class Extraction implements FileSink, Closeable {
     Attributes attributes = new Attributes(entry.modified(), mode);
     switch (entry.kind()) {
       case DIRECTORY -> directories.put(directory(path), attributes);
-      case LINK -> Files.createSymbolicLink(unused(entry), local(entry.link().orElse("")));
+      case LINK -> link(entry);
       case FILE -> {
         Path free = unused(entry);
         writing = Optional.of(new Writing(new SparseFile(free), free, attributes));
         files++;
         bytes += entry.sizeBytes();
       }
+    }
+  }
+
+  private void link(FileEntry entry) throws IOException {
+    Path link = Files.createSymbolicLink(unused(entry), local(entry.link().orElse("")));
+    if (entry.modified().isPresent())
+      Files.getFileAttributeView(link, BasicFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+          .setTimes(FileTime.from(entry.modified().get()), null, null);
+  }
+
+  @Override
+  public void beginHardLink(FileEntry entry, int mode, String inode) throws IOException {
+    finishFile();
+    isLinked = linked.containsKey(inode) && tryLink(unused(entry), linked.get(inode));
+    if (isLinked) {
+      files++;
+      bytes += entry.sizeBytes();
+      return;
+    }
+    begin(entry, mode);
+    if (linked.size() < LINKED_MAX) writing.ifPresent(file -> linked.put(inode, file.path()));
+  }
+
+  /** False if the target has no hard links, like FAT, or allows no more of them. */
+  private static boolean tryLink(Path link, Path existing) throws IOException {
+    try {
+      Files.createLink(link, existing);
+      return true;
+    } catch (FileSystemException e) {
+      return false;
     }
   }
 
@@ -133,15 +175,16 @@ public final class Extraction implements FileSink, Closeable {
 
   @Override
   public void bytes(ByteBuffer data) throws IOException {
-    writing.orElseThrow().file().write(data);
+    if (!isLinked) writing.orElseThrow().file().write(data);
   }
 
   @Override
   public void zeroes(long lengthBytes) {
-    writing.orElseThrow().file().skip(lengthBytes);
+    if (!isLinked) writing.orElseThrow().file().skip(lengthBytes);
   }
 
   private void finishFile() throws IOException {
+    isLinked = false;
     if (writing.isEmpty()) return;
     try (SparseFile file = writing.get().file()) {
       file.finish();
@@ -167,6 +210,7 @@ public final class Extraction implements FileSink, Closeable {
     finishFile();
     delete(top);
     directories.clear();
+    linked.clear();
     renamed = Optional.empty();
     files = 0;
     bytes = 0;

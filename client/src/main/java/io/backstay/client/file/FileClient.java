@@ -65,19 +65,19 @@ public final class FileClient {
    */
   public record Listing(
       List<Partition> partitions,
-      Optional<Integer> partition,
+      Optional<String> partition,
       FileEntry entry,
       List<FileEntry> entries,
       boolean more) {}
 
   /** Lists the first {@code most} entries of a directory: directories first, then by name. */
-  public Listing list(FoundPoint point, Optional<Integer> partition, String path, int most)
+  public Listing list(FoundPoint point, Optional<String> partition, String path, int most)
       throws RefusedException, IOException, InterruptedException {
     return list(point, point.gid(), partition, path, most);
   }
 
   private Listing list(
-      FoundPoint point, long gid, Optional<Integer> partition, String path, int most)
+      FoundPoint point, long gid, Optional<String> partition, String path, int most)
       throws RefusedException, IOException, InterruptedException {
     var request =
         new Message.OpenFiles(
@@ -98,7 +98,7 @@ public final class FileClient {
       long gid, Instant time, Optional<FileEntry> entry, Optional<String> problem) {}
 
   /** What is at the path in a few earlier points, newest first. */
-  public List<Version> versions(FoundPoint point, Optional<Integer> partition, String path)
+  public List<Version> versions(FoundPoint point, Optional<String> partition, String path)
       throws RefusedException, IOException, InterruptedException {
     List<Version> versions = new ArrayList<>();
     for (Point earlier : earlier(point)) {
@@ -139,16 +139,16 @@ public final class FileClient {
   /**
    * @param repaired whether the file system could only be read after a repair
    */
-  public record Got(int partition, boolean repaired, Extraction.Copied copied) {}
+  public record Got(String partition, boolean repaired, Extraction.Copied copied) {}
 
   /** Copies a file or directory into a directory of this host. Nothing is overwritten. */
-  public Got get(FoundPoint point, Optional<Integer> partition, String path, Path directory)
+  public Got get(FoundPoint point, Optional<String> partition, String path, Path directory)
       throws RefusedException, IOException, InterruptedException {
     try (Incoming incoming = open(point, Wanted.COPY, partition, path, 0)) {
       Message.FilesFound found = incoming.found();
       try (Extraction extraction = Extraction.to(directory, name(point, path))) {
         return new Got(
-            found.partition().orElse(0),
+            found.partition().orElse(Partition.WHOLE_DISK),
             found.repaired(),
             extraction.finish(incoming.copy(extraction)));
       }
@@ -156,7 +156,7 @@ public final class FileClient {
   }
 
   /** Streams a file, or a directory as a ZIP file. Fails if anything cannot be read. */
-  public void download(FoundPoint point, Optional<Integer> partition, String path, Download to)
+  public void download(FoundPoint point, Optional<String> partition, String path, Download to)
       throws RefusedException, IOException, InterruptedException {
     try (Incoming incoming = open(point, Wanted.COPY, partition, path, 0)) {
       Message.FilesFound found = incoming.found();
@@ -216,7 +216,7 @@ public final class FileClient {
   }
 
   private Incoming open(
-      FoundPoint point, Wanted wanted, Optional<Integer> partition, String path, long limit)
+      FoundPoint point, Wanted wanted, Optional<String> partition, String path, long limit)
       throws RefusedException, IOException, InterruptedException {
     return Incoming.open(
         servers,

@@ -79,11 +79,13 @@ final class Incoming implements Closeable {
                   .next(
                       "try again; if this happens again, check the point with 'backstay verify'"));
         switch (frame.message()) {
-          case Message.FileBegin(FileEntry entry, int mode) when left == 0 -> {
+          case Message.FileBegin(FileEntry entry, int mode, Optional<String> inode)
+              when left == 0 -> {
             if (!GuestPaths.isNormal(entry.path()))
               throw invalid("the path '%s'".formatted(entry.path()));
             left = entry.kind() == FileEntry.Kind.FILE ? entry.sizeBytes() : 0;
-            sink.begin(entry, mode & 0777);
+            if (inode.isPresent()) sink.beginHardLink(entry, mode & 0777, inode.get());
+            else sink.begin(entry, mode & 0777);
           }
           case Message.FileBytes _ -> bytes(payload.bytes(), sink);
           case Message.FileZeroes(long length) -> zeroes(length, sink);

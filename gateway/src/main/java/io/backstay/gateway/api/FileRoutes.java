@@ -56,7 +56,9 @@ final class FileRoutes {
     return route
         .optional("gid", "the point; default: the newest")
         .optional("archive", "default: the archive that a restore would use")
-        .optional("partition", "default: the partition that contains the path");
+        .optional(
+            "partition",
+            "a name from the list of partitions; default: the one that contains the path");
   }
 
   /**
@@ -71,18 +73,18 @@ final class FileRoutes {
       String archive,
       Instant time,
       List<PartitionRow> partitions,
-      Optional<Integer> partition,
+      Optional<String> partition,
       String path,
       List<Entry> entries,
       boolean more) {}
 
   /**
-   * A partition.
+   * A partition, a logical volume or a Btrfs subvolume.
    *
-   * @param number 0 if the disk has no partitions
+   * @param name such as 2, vg/root or 2:@home; 0 if the disk has no partitions
    * @param type such as ext4 or ntfs
    */
-  record PartitionRow(int number, long sizeBytes, Optional<String> type, Optional<String> label) {}
+  record PartitionRow(String name, long sizeBytes, Optional<String> type, Optional<String> label) {}
 
   /**
    * A file, directory or symbolic link.
@@ -120,8 +122,7 @@ final class FileRoutes {
             point.archive(),
             point.chosen().point().time(),
             found.partitions().stream()
-                .map(
-                    one -> new PartitionRow(one.number(), one.sizeBytes(), one.type(), one.label()))
+                .map(one -> new PartitionRow(one.name(), one.sizeBytes(), one.type(), one.label()))
                 .toList(),
             found.partition(),
             path,
@@ -156,7 +157,7 @@ final class FileRoutes {
     return call.client().points().find(call.volume(), which, call.text("archive").orElse(null));
   }
 
-  private static Optional<Integer> partition(Call call) {
-    return call.number("partition").map(number -> Math.clamp(number, -1, Integer.MAX_VALUE));
+  private static Optional<String> partition(Call call) {
+    return call.text("partition").filter(name -> !name.isEmpty());
   }
 }

@@ -20,11 +20,24 @@ interface FileSystemReader {
         "a directory is too large: the limit is %d entries".formatted(ENTRIES_MAX));
   }
 
+  /** The entry's path relative to {@code top}; empty if it is elsewhere. */
+  static Optional<String> relative(String entry, String top) {
+    if (entry.equals(top)) return Optional.of("");
+    String prefix = top.isEmpty() ? "" : top + "/";
+    return entry.startsWith(prefix)
+        ? Optional.of(entry.substring(prefix.length()))
+        : Optional.empty();
+  }
+
   /**
    * @return the entries of a directory, or a single entry for a file; empty if there is no such
-   *     path
+   *     path, or if it leads through a symbolic link
    */
-  Optional<List<FileEntry>> list(String path) throws IOException, InterruptedException;
+  Optional<List<FileEntry>> list(String path)
+      throws RefusedException, IOException, InterruptedException;
+
+  /** The target, if the path is a symbolic link. Its parents must not be links. */
+  Optional<String> link(String path) throws RefusedException, IOException, InterruptedException;
 
   /**
    * Copies a file, or a directory with everything in it.

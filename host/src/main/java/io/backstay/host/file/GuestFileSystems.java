@@ -28,14 +28,20 @@ public final class GuestFileSystems implements FileSystems {
   private final Tools tools;
   private final Time time;
   private final String prefix;
+  private final Appliances appliances;
   private final AtomicLong opened = new AtomicLong(ProcessHandle.current().pid());
 
   /**
    * @param archive distinguishes this archive from the others on the host
    */
   public GuestFileSystems(Tools tools, Time time, String archive) {
+    this(tools, time, archive, Appliances.RUNNING_MAX);
+  }
+
+  GuestFileSystems(Tools tools, Time time, String archive, int appliancesMax) {
     this.tools = tools;
     this.time = time;
+    this.appliances = new Appliances(tools, time, appliancesMax);
     this.prefix = "backstay-files-%s-".formatted(archive);
   }
 
@@ -53,7 +59,8 @@ public final class GuestFileSystems implements FileSystems {
     tools.require(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
     Path directory = Files.createTempDirectory(prefix);
     UnprivilegedUser user = UnprivilegedUser.of(tools, directory, opened.incrementAndGet());
-    return PointFiles.of(tools, user, new MountedExport(tools, time, user, nbdUri, directory));
+    return PointFiles.of(
+        tools, user, appliances, new MountedExport(tools, time, user, nbdUri, directory));
   }
 
   /** Never fails, because single files are less important than the archive's start. */

@@ -12,9 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
 import java.util.stream.Stream;
 
 /**
@@ -82,7 +80,8 @@ final class MountedExport implements Closeable {
     command.addAll(source);
     Path errors = directory.resolve(name + ".stderr");
     Process process =
-        start(
+        UnprivilegedUser.startLasting(
+            time,
             new ProcessBuilder(command)
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .redirectError(errors.toFile()));
@@ -99,27 +98,6 @@ final class MountedExport implements Closeable {
     return file;
   }
 
-  /** The kernel signals a child when the thread that started it ends, so that thread must stay. */
-  private Process start(ProcessBuilder builder) throws IOException, InterruptedException {
-    CompletableFuture<Process> started = new CompletableFuture<>();
-    time.forkPlatform(
-        "nbdfuse",
-        () -> {
-          try {
-            Process process = builder.start();
-            started.complete(process);
-            process.waitFor();
-          } catch (IOException | InterruptedException | RuntimeException e) {
-            started.completeExceptionally(e);
-          }
-        });
-    try {
-      return started.get();
-    } catch (ExecutionException e) {
-      throw new IOException("cannot start nbdfuse: " + e.getCause(), e);
-    }
-  }
-
   /** Kills nbdfuse, which could ignore a gentler signal while its file is open. */
   @Override
   public void close() throws IOException {
@@ -133,6 +111,10 @@ final class MountedExport implements Closeable {
 
   /** Unmounts and deletes everything in the directory, and then the directory itself. */
   static void remove(Tools tools, Path directory) throws IOException, InterruptedException {
+    // Unlike a walk in Java, 'rm' cannot be led astray by a directory that is replaced by a link.
+    Path scratch = directory.resolve(UnprivilegedUser.SCRATCH);
+    if (Files.exists(scratch))
+      tools.run("rm", "-rf", "--one-file-system", "--", scratch.toString());
     try (Stream<Path> all = Files.list(directory)) {
       for (Path one : all.toList()) {
         if (!one.toString().endsWith(".stderr"))

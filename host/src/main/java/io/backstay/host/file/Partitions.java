@@ -15,7 +15,10 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
   private static final int SECTOR_BYTES = 512;
   private static final int PARTITIONS_MAX = 256;
 
-  List<Partition> all() throws IOException, InterruptedException {
+  /** A partition, and where it begins on the disk. */
+  record Placed(Partition partition, long offset) {}
+
+  List<Placed> all() throws IOException, InterruptedException {
     long size = Files.size(disk);
     Map<String, String> whole = probe(0, size);
     if (!whole.containsKey("PTTYPE")) return List.of(partition(0, 0, size, whole));
@@ -30,7 +33,7 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
         "--output",
         "NR,START,SECTORS",
         disk.toString());
-    List<Partition> found = new ArrayList<>();
+    List<Placed> found = new ArrayList<>();
     for (String line : lines) {
       String[] fields = line.strip().split(" ");
       long offset = Long.parseLong(fields[1]) * SECTOR_BYTES;
@@ -41,14 +44,14 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
     return found;
   }
 
-  private static Partition partition(
-      int number, long offset, long length, Map<String, String> found) {
-    return new Partition(
-        number,
-        offset,
-        length,
-        Optional.ofNullable(found.get("TYPE")),
-        Optional.ofNullable(found.get("LABEL")));
+  private static Placed partition(int number, long offset, long length, Map<String, String> found) {
+    return new Placed(
+        new Partition(
+            Integer.toString(number),
+            length,
+            Optional.ofNullable(found.get("TYPE")),
+            Optional.ofNullable(found.get("LABEL"))),
+        offset);
   }
 
   /** The program exits with an error if it recognises nothing. */

@@ -1,5 +1,6 @@
 package io.backstay.host.file;
 
+import java.util.HashSet;
 import io.backstay.archive.files.FileSystems;
 import io.backstay.archive.files.FileSystems.Found;
 import io.backstay.device.Tools;
@@ -10,6 +11,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Guard;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -22,8 +24,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** The file systems of a point that is served over NBD. */
+/**
+ * The file systems of a point that is served over NBD. 7-Zip reads those that it reads exactly,
+ * because it starts at once. The others are mounted in an appliance (rule V15).
+ */
 final class PointFiles implements FileSystems.Disk {
   /** Linux's limit on symbolic links in one path; it prevents endless loops. */
   private static final int LINKS_MAX = 40;
@@ -32,35 +38,41 @@ final class PointFiles implements FileSystems.Disk {
   private final UnprivilegedUser sandboxUser;
   private final MountedExport shown;
   private final Path disk;
+  private final Appliances.Slot appliance;
   private final List<Partition> partitions;
+  private final Map<Partition, Long> offsets = new HashMap<>();
   private final Set<Partition> repaired = ConcurrentHashMap.newKeySet();
 
   /** Held while a reader is prepared, which may write to the file system. */
   private final Guard lock = new Guard();
 
+  private final Set<Partition> checked = new HashSet<>();
   private final Map<Partition, Path> parts = new HashMap<>();
   private final Map<Partition, FileSystemReader> readers = new HashMap<>();
 
+  /** Logical volumes and subvolumes; empty until somebody needs them. */
+  private volatile Optional<Map<Partition, MountedFileSystem>> inner = Optional.empty();
+
+  private final Guard innerLock = new Guard();
+
   private PointFiles(
-      Tools tools,
-      UnprivilegedUser sandboxUser,
-      MountedExport shown,
-      Path disk,
-      List<Partition> partitions) {
+      Tools tools, UnprivilegedUser sandboxUser, Appliances appliances, MountedExport shown)
+      throws IOException, InterruptedException, RefusedException {
     this.tools = tools;
     this.sandboxUser = sandboxUser;
     this.shown = shown;
-    this.disk = disk;
-    this.partitions = partitions;
+    this.disk = shown.whole();
+    this.appliance = appliances.slot(sandboxUser, disk);
+    List<Partitions.Placed> all = new Partitions(sandboxUser, disk).all();
+    this.partitions = all.stream().map(Partitions.Placed::partition).toList();
+    all.forEach(one -> offsets.put(one.partition(), one.offset()));
   }
 
-  static PointFiles of(Tools tools, UnprivilegedUser sandboxUser, MountedExport shown)
+  static PointFiles of(
+      Tools tools, UnprivilegedUser sandboxUser, Appliances appliances, MountedExport shown)
       throws IOException, InterruptedException, RefusedException {
-
     try {
-      Path disk = shown.whole();
-      List<Partition> partitions = new Partitions(sandboxUser, disk).all();
-      return new PointFiles(tools, sandboxUser, shown, disk, partitions);
+      return new PointFiles(tools, sandboxUser, appliances, shown);
     } catch (IOException | InterruptedException | RefusedException | RuntimeException e) {
       shown.close();
       throw e;
@@ -69,40 +81,66 @@ final class PointFiles implements FileSystems.Disk {
 
   @Override
   public List<Partition> partitions() {
-    return partitions;
+    return Stream.concat(partitions.stream(), inner.orElse(Map.of()).keySet().stream()).toList();
   }
 
   @Override
-  public List<Partition> readable() {
-    return partitions.stream()
-        .filter(partition ->
-            partition
-                .type()
-                .filter(type -> SevenZip.TYPES.contains(type) || type.equals(Xfs.TYPE))
-                .isPresent())
-        .toList();
+  public List<Partition> readable() throws IOException, InterruptedException, RefusedException {
+    if (appliance.isInstalled() && partitions.stream().anyMatch(InnerVolumes::mayBeIn))
+      try (Closeable _ = appliance.hold();
+          var _ = innerLock.holdInterruptibly()) {
+        if (inner.isEmpty()) inner = Optional.of(InnerVolumes.of(appliance, partitions));
+      }
+    return partitions().stream().filter(this::isReadable).toList();
   }
 
-  @Override
-  public Found find(String path, Integer wanted)
+  /** Without libguestfs, LVM counts as readable, so that the error tells what to install. */
+  private boolean isReadable(Partition partition) {
+    String type = partition.type().orElse("");
+    return MountedFileSystem.TYPES.contains(type)
+        || (SevenZip.TYPES.contains(type) && offsets.containsKey(partition))
+        || (type.equals(InnerVolumes.LVM) && inner.isEmpty());
+  }
+
+  /** Does not start the appliance for a partition that can be read without it. */
+  private List<Partition> searched(String wanted)
       throws IOException, InterruptedException, RefusedException {
+    if (wanted == null) return readable();
+    for (Partition one : partitions)
+      if (one.name().equals(wanted) && !InnerVolumes.mayBeIn(one))
+        return isReadable(one) ? List.of(one) : List.of();
+    List<Partition> named = readable().stream().filter(one -> one.name().equals(wanted)).toList();
+    if (named.isEmpty() && partitions.stream().anyMatch(InnerVolumes::mayBeIn))
+      appliance.requireInstalled();
+    return named;
+  }
+
+  @Override
+  public Found find(String path, String wanted)
+      throws IOException, InterruptedException, RefusedException {
+    try (Closeable _ = appliance.hold()) {
+      return findIn(searched(wanted), path);
+    }
+  }
+
+  private Found findIn(List<Partition> searched, String path)
+      throws InterruptedException, RefusedException {
     List<Found> found = new ArrayList<>();
     List<String> troubles = new ArrayList<>();
-    List<Partition> searched =
-        readable().stream().filter(one -> wanted == null || one.number() == wanted).toList();
+    Optional<RefusedException> refused = Optional.empty();
     for (Partition partition : searched) {
       try {
         lookUp(partition, path).ifPresent(found::add);
       } catch (IOException e) {
-        troubles.add("partition %d: %s".formatted(partition.number(), e.getMessage()));
+        troubles.add("%s: %s".formatted(partition.words(), e.getMessage()));
       } catch (RefusedException e) {
-        if (searched.size() == 1) throw e;
+        refused = Optional.of(e);
         troubles.add(
-            "partition %d: %s; %s"
-                .formatted(partition.number(), e.refusal().message(), e.refusal().next()));
+            "%s: %s; %s".formatted(partition.words(), e.refusal().message(), e.refusal().next()));
       }
     }
     if (found.size() == 1 && troubles.isEmpty()) return found.getFirst();
+    if (found.isEmpty() && refused.isPresent()) throw refused.get();
     String attempted = "find /%s in the restore point".formatted(path);
     if (found.size() > 1)
       throw new RefusedException(
@@ -110,9 +148,9 @@ final class PointFiles implements FileSystems.Disk {
               .attempted(attempted)
               .found(
                   found.stream()
-                      .map(each -> "partition %d".formatted(each.partition().number()))
+                      .map(each -> "partition " + each.partition().name())
                       .collect(Collectors.joining(", ")))
-              .next("choose one with --partition N"));
+              .next("choose one with --partition"));
     if (found.size() == 1)
       throw new RefusedException(
           Refusal.of(RefusalCode.BAD_INPUT, "an unreadable partition may also contain this path")
@@ -120,36 +158,53 @@ final class PointFiles implements FileSystems.Disk {
               .found(String.join(System.lineSeparator(), troubles))
               .next(
                   "to use the partition where the path was found, add --partition "
-                      + found.getFirst().partition().number()));
+                      + Appliance.quoted(found.getFirst().partition().name())));
     if (searched.isEmpty())
       throw new RefusedException(
           Refusal.of(RefusalCode.UNSUPPORTED, "no readable file system was found")
               .attempted(attempted)
-              .found(describe(partitions))
-              .next("export the point, and use the file system's own tools: backstay export"));
+              .found(describe(partitions()))
+              .next(
+                  "choose another partition, or export the point and use the file system's own tools: backstay export"));
+    if (!troubles.isEmpty())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.CORRUPT, "a file system cannot be read")
+              .attempted(attempted)
+              .found(String.join(System.lineSeparator(), troubles))
+              .next("try another point, or use the file system's own tools: backstay export"));
     throw new RefusedException(
-        Refusal.of(
-                troubles.isEmpty() ? RefusalCode.NOT_FOUND : RefusalCode.CORRUPT,
-                "the path was not found")
+        Refusal.of(RefusalCode.NOT_FOUND, "the path was not found")
             .attempted(attempted)
-            .found(
-                troubles.isEmpty()
-                    ? "not in " + describe(searched)
-                    : String.join(System.lineSeparator(), troubles))
-            .next("to list the contents: backstay file list NAME"));
+            .found("not in " + describe(searched.size() == 1 ? searched : partitions()))
+            .next(
+                (searched.size() == 1
+                        ? ""
+                        : "if it is in a separate file system such as /home, omit the mount point; ")
+                    + "to list the contents: backstay file list NAME"));
   }
 
-  /**
-   * Follows symbolic links in the directory components of a path, as the guest would, but never
-   * leaves the partition. A link in the last component is returned, not followed.
-   */
   private Optional<Found> lookUp(Partition partition, String path)
       throws IOException, InterruptedException, RefusedException {
     Optional<List<FileEntry>> entries = list(partition, path);
     if (entries.isPresent()) return Optional.of(new Found(partition, path, entries.get()));
+    Optional<String> resolved =
+        resolve(reader(partition), path).filter(other -> !other.equals(path));
+    if (resolved.isEmpty()) return Optional.empty();
+    return list(partition, resolved.get())
+        .map(found -> new Found(partition, resolved.get(), found));
+  }
+
+  /**
+   * Follows symbolic links in the directory components of a path, as the guest would, but never
+   * leaves the partition. A link in the last component is not followed.
+   *
+   * @return empty if the links form a loop
+   */
+  private static Optional<String> resolve(FileSystemReader reader, String path)
+      throws IOException, InterruptedException, RefusedException {
     Deque<String> ahead = new ArrayDeque<>(List.of(path.split("/")));
     List<String> passed = new ArrayList<>();
-    for (int links = 0; links <= LINKS_MAX && !ahead.isEmpty(); ) {
+    for (int links = 0; !ahead.isEmpty(); ) {
       String name = ahead.removeFirst();
       if (name.isEmpty() || name.equals(".")) continue;
       if (name.equals("..")) {
@@ -157,22 +212,15 @@ final class PointFiles implements FileSystems.Disk {
         continue;
       }
       passed.add(name);
-      String at = String.join("/", passed);
-      entries = list(partition, at);
-      if (entries.isEmpty() || ahead.isEmpty())
-        return entries.map(fileEntry -> new Found(partition, at, fileEntry));
       Optional<String> link =
-          entries.get().stream()
-              .filter(entry -> entry.path().equals(at))
-              .flatMap(entry -> entry.link().stream())
-              .findFirst();
+          ahead.isEmpty() ? Optional.empty() : reader.link(String.join("/", passed));
       if (link.isEmpty()) continue;
-      links++;
+      if (++links > LINKS_MAX) return Optional.empty();
       passed.removeLast();
       if (link.get().startsWith("/")) passed.clear();
       List.of(link.get().split("/")).reversed().forEach(ahead::addFirst);
     }
-    return Optional.empty();
+    return Optional.of(String.join("/", passed));
   }
 
   /** Repairs a damaged file system if possible. Only the export changes, not the point. */
@@ -183,11 +231,33 @@ final class PointFiles implements FileSystems.Disk {
       return reader.list(path);
     } catch (SevenZip.UnreadableException e) {
       if (!isExt(partition)) throw e;
-      try (var _ = lock.holdInterruptibly()) {
-        if (repaired.add(partition))
-          sandboxUser.run(_ -> {}, "e2fsck", "-f", "-y", file(partition).toString());
-      }
-      return reader.list(path);
+      repair(partition);
+    }
+    try {
+      return reader(partition).list(path);
+    } catch (SevenZip.UnreadableException e) {
+      return moveToAppliance(partition).list(path);
+    }
+  }
+
+  /** 7-Zip also rejects some intact file systems, such as one with old data in unused inodes. */
+  private FileSystemReader moveToAppliance(Partition partition)
+      throws IOException, InterruptedException {
+    try (var _ = lock.holdInterruptibly()) {
+      // e2fsck wrote through the partition's own file, so the cache of the whole disk is stale.
+      tools.run("dd", "if=" + disk, "iflag=nocache", "count=0");
+      readers.put(partition, MountedFileSystem.of(appliance, partition));
+      return readers.get(partition);
+    }
+  }
+
+  private void repair(Partition partition)
+      throws IOException, InterruptedException, RefusedException {
+    try (var _ = lock.holdInterruptibly()) {
+      if (!checked.add(partition)) return;
+      repaired.add(partition);
+      if (sandboxUser.run(_ -> {}, "e2fsck", "-f", "-y", file(partition).toString()).exit() == 0)
+        repaired.remove(partition); // It was intact.
     }
   }
 
@@ -199,61 +269,63 @@ final class PointFiles implements FileSystems.Disk {
     return partitions.stream()
         .map(partition ->
             "%s: %s"
-                .formatted(
-                    partition.isWholeDisk() ? "the whole disk" : "partition " + partition.number(),
-                    partition.type().orElse("no recognised file system")))
+                .formatted(partition.words(), partition.type().orElse("no recognised file system")))
         .collect(Collectors.joining(", "));
   }
 
   @Override
   public Optional<String> copy(Partition partition, String path, FileSink sink)
       throws RefusedException, IOException, InterruptedException {
-    return reader(partition).copy(path, sink);
+    try (Closeable _ = appliance.hold()) {
+      return reader(partition).copy(path, sink);
+    }
   }
 
   private FileSystemReader reader(Partition partition)
       throws IOException, InterruptedException, RefusedException {
+    if (!offsets.containsKey(partition)) return inner.orElseThrow().get(partition);
     try (var _ = lock.holdInterruptibly()) {
-      return prepare(partition);
+      if (!readers.containsKey(partition)) readers.put(partition, prepare(partition));
+      return readers.get(partition);
     }
   }
 
   private FileSystemReader prepare(Partition partition)
       throws IOException, InterruptedException, RefusedException {
-    FileSystemReader known = readers.get(partition);
-    if (known != null) return known;
-    Path file = file(partition);
-    FileSystemReader reader;
-    if (partition.type().equals(Optional.of(Xfs.TYPE))) {
-      tools.require(Xfs.PACKAGE, "xfs_db", "xfs_logprint");
-      reader = Xfs.open(sandboxUser, file);
-    } else {
-      if (isExt(partition)) replayJournal(file);
-      String program = tools.has("7zz") ? "7zz" : "7z";
-      tools.require(SevenZip.PACKAGE, program);
-      reader = new SevenZip(sandboxUser, program, file);
-    }
-    readers.put(partition, reader);
-    return reader;
+    if (!SevenZip.TYPES.contains(partition.type().orElseThrow())
+        || (isExt(partition) && !ExtFeatures.of(file(partition)).suitsSevenZip()))
+      return MountedFileSystem.of(appliance, partition);
+    if (isExt(partition)) replayJournal(partition);
+    String program = tools.has("7zz") ? "7zz" : "7z";
+    tools.require(SevenZip.PACKAGE, program);
+    return new SevenZip(sandboxUser, program, file(partition));
   }
 
   private Path file(Partition partition)
       throws IOException, InterruptedException, RefusedException {
-    if (partition.isWholeDisk()) return disk;
+    if (partition.name().equals(Partition.WHOLE_DISK)) return disk;
     Path known = parts.get(partition);
     if (known != null) return known;
-    Path file = shown.part("p" + partition.number(), partition.offset(), partition.sizeBytes());
+    Path file = shown.part("p" + partition.name(), offsets.get(partition), partition.sizeBytes());
     parts.put(partition, file);
     return file;
   }
 
   /**
    * Replays the journal, which contains the newest changes if the guest was running. The changes go
-   * to the export's file, not to the point.
+   * to the export's file, not to the point. If that fails, the file system counts as damaged.
    */
-  private void replayJournal(Path file) throws IOException, InterruptedException, RefusedException {
+  private void replayJournal(Partition partition)
+      throws IOException, InterruptedException, RefusedException {
     tools.require("e2fsprogs", "e2fsck");
-    sandboxUser.run(_ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString());
+    Path file = file(partition);
+    boolean isDirty = ExtFeatures.of(file).needsRecovery();
+    int exit =
+        sandboxUser.run(_ -> {}, "e2fsck", "-y", "-E", "journal_only", file.toString()).exit();
+    if (isDirty && (exit != 0 || ExtFeatures.of(file).needsRecovery())) {
+      repair(partition);
+      repaired.add(partition); // The newest changes may be lost.
+    }
   }
 
   @Override
@@ -263,7 +335,9 @@ final class PointFiles implements FileSystems.Disk {
 
   @Override
   public void close() throws IOException {
-    sandboxUser.killAll();
-    shown.close();
+    try (shown;
+        appliance) {
+      sandboxUser.killAll();
+    }
   }
 }

@@ -70,7 +70,7 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
     try (Listing listing = new Listing(start(List.of("l", "-slt"), path, List.of()))) {
       for (Optional<Item> item; (item = listing.next()).isPresent(); ) {
         FileEntry entry = item.get().entry();
-        Optional<String> below = relative(entry.path(), path);
+        Optional<String> below = FileSystemReader.relative(entry.path(), path);
         found |= below.isPresent();
         if (below.isEmpty() || below.get().contains("/")) continue;
         if (below.get().isEmpty() && entry.kind() == Kind.DIRECTORY) continue;
@@ -83,13 +83,13 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
     return found ? Optional.of(entries) : Optional.empty();
   }
 
-  /** The entry's path relative to {@code top}; empty if it is elsewhere. */
-  private static Optional<String> relative(String entry, String top) {
-    if (entry.equals(top)) return Optional.of("");
-    String prefix = top.isEmpty() ? "" : top + "/";
-    return entry.startsWith(prefix)
-        ? Optional.of(entry.substring(prefix.length()))
-        : Optional.empty();
+  @Override
+  public Optional<String> link(String path) throws IOException, InterruptedException {
+    return list(path).stream()
+        .flatMap(List::stream)
+        .filter(entry -> entry.path().equals(path))
+        .flatMap(entry -> entry.link().stream())
+        .findFirst();
   }
 
   /** Starts 7-Zip without wildcards, and without the alternate streams of NTFS. */
@@ -151,7 +151,8 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
       try {
         for (Optional<Item> next; (next = listing.next()).isPresent(); ) {
           Item item = next.get();
-          Optional<String> below = relative(item.entry().path(), path).filter(GuestPaths::isNormal);
+          Optional<String> below =
+              FileSystemReader.relative(item.entry().path(), path).filter(GuestPaths::isNormal);
           if (below.isEmpty()) skipped = Optional.of(item.entry().path());
           if (below.isEmpty() || item.isSpecial()) in.skipNBytes(item.contentBytes());
           else send(item, below.get(), in, buffer, sink);
@@ -183,7 +184,8 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
           item.permissions());
       return;
     }
-    sink.begin(entry, item.permissions());
+    if (item.inode().isPresent()) sink.beginHardLink(entry, item.permissions(), item.inode().get());
+    else sink.begin(entry, item.permissions());
     for (long left = item.contentBytes(); left > 0; ) {
       int read = in.readNBytes(buffer, 0, (int) Math.min(left, buffer.length));
       if (read == 0) throw new EOFException();
@@ -194,8 +196,9 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
 
   /**
    * @param mode such as "-rw-r--r--"; empty if the file system has none
+   * @param inode present for a file with several names
    */
-  private record Item(FileEntry entry, String mode) {
+  private record Item(FileEntry entry, String mode, Optional<String> inode) {
     /** Devices, pipes and sockets. */
     boolean isSpecial() {
       return !mode.isEmpty() && "bcps".indexOf(mode.charAt(0)) >= 0;
@@ -216,7 +219,7 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   /** Parses the output of {@code 7zz l -slt}, which lists a directory recursively. */
   private static final class Listing implements Closeable {
     private static final Set<String> FIELDS =
-        Set.of("Path", "Folder", "Size", "Modified", "Mode", "Symbolic Link");
+        Set.of("Path", "Folder", "Size", "Modified", "Mode", "Symbolic Link", "iNode", "Links");
 
     private final UnprivilegedUser.Program program;
     private boolean began;
@@ -255,7 +258,12 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
               size(fields.getOrDefault("Size", "")),
               time(fields.getOrDefault("Modified", "")),
               link),
-          fields.getOrDefault("Mode", ""));
+          fields.getOrDefault("Mode", ""),
+          Optional.ofNullable(fields.get("iNode"))
+              .filter(inode ->
+                  kind == Kind.FILE
+                      && size(inode) > 0
+                      && size(fields.getOrDefault("Links", "")) > 1));
     }
 
     @Override

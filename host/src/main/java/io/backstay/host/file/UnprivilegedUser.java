@@ -2,18 +2,23 @@ package io.backstay.host.file;
 
 import io.backstay.device.Tools;
 import io.backstay.files.GuestPaths;
+import io.backstay.seam.Time;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 
 /**
@@ -23,6 +28,8 @@ import java.util.stream.Collectors;
  * calling user. A program is killed when the thread that started it ends.
  */
 final class UnprivilegedUser {
+  static final String SCRATCH = "vm";
+
   /** Start of the id range that systemd also uses for dynamic users. */
   private static final int FIRST_ID = 61184;
 
@@ -34,6 +41,8 @@ final class UnprivilegedUser {
   /** Decodes octal escapes. Java cannot pass arbitrary bytes, and in the C locale only ASCII. */
   private static final String UNESCAPE =
       "for a do shift; set -- \"$@\" \"$(printf %b \"$a\")\"; done; exec \"$@\"";
+
+  static final Path KVM = Path.of("/dev/kvm");
 
   private final Tools tools;
   private final Path directory;
@@ -95,6 +104,57 @@ final class UnprivilegedUser {
   }
 
   Program start(String program, List<String> arguments) throws IOException {
+    ProcessBuilder builder = builder(program, arguments, "--clear-groups");
+    Process process = builder.start();
+    process.getOutputStream().close();
+    return new Program(process, builder);
+  }
+
+  /**
+   * Starts a program that runs a virtual machine. It may use KVM, reads its stdin, and outlives the
+   * calling thread.
+   */
+  Program startMachine(Time time, String program, Map<String, String> environment)
+      throws IOException, InterruptedException {
+    int kvm = Files.exists(KVM) ? (Integer) Files.getAttribute(KVM, "unix:gid") : 0;
+    ProcessBuilder builder =
+        builder(program, List.of(), kvm == 0 ? "--clear-groups" : "--groups=" + kvm);
+    builder.environment().putAll(environment);
+    return new Program(startLasting(time, builder), builder);
+  }
+
+  /** The kernel signals a child when the thread that started it ends, so that thread must stay. */
+  static Process startLasting(Time time, ProcessBuilder builder)
+      throws IOException, InterruptedException {
+    CompletableFuture<Process> started = new CompletableFuture<>();
+    time.forkPlatform(
+        "keep a program",
+        () -> {
+          try {
+            Process process = builder.start();
+            started.complete(process);
+            process.waitFor();
+          } catch (IOException | InterruptedException | RuntimeException e) {
+            started.completeExceptionally(e);
+          }
+        });
+    try {
+      return started.get();
+    } catch (ExecutionException e) {
+      throw new IOException("cannot start %s: %s".formatted(builder.command(), e.getCause()), e);
+    }
+  }
+
+  /** Creates the only directory in which the programs may write. */
+  Path scratch() throws IOException {
+    // The name is short, because the path of a socket in it is limited to 107 bytes.
+    Path scratch = Files.createDirectories(directory.resolve(SCRATCH));
+    if (id.isPresent()) Files.setAttribute(scratch, "unix:uid", id.get());
+    return scratch;
+  }
+
+  private ProcessBuilder builder(String program, List<String> arguments, String groups)
+      throws IOException {
     List<String> command =
         new ArrayList<>(List.of(tools.path("setpriv"), "--no-new-privs", "--pdeathsig=KILL"));
     id.ifPresent(user ->
@@ -102,7 +162,7 @@ final class UnprivilegedUser {
             List.of(
                 "--reuid=" + user,
                 "--regid=" + user,
-                "--clear-groups",
+                groups,
                 "--inh-caps=-all",
                 "--bounding-set=-all")));
     boolean isAscii = arguments.stream().flatMapToInt(String::chars).allMatch(c -> c < 0x80);
@@ -116,10 +176,7 @@ final class UnprivilegedUser {
     builder.environment().put("TZ", "UTC");
     builder.environment().put("LC_ALL", "C.UTF-8");
     builder.environment().put("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-    Process process = builder.start();
-    running.add(process);
-    process.getOutputStream().close();
-    return new Program(process, errors);
+    return builder;
   }
 
   private static String escaped(String argument) {
@@ -129,10 +186,17 @@ final class UnprivilegedUser {
   }
 
   void killAll() {
-    running.forEach(Process::destroyForcibly);
+    running.forEach(UnprivilegedUser::kill);
   }
 
-  /** A running program. Closing it kills it. */
+  private static void kill(Process process) {
+    if (!process.isAlive()) return; // Its pid may belong to another process by now.
+    List<ProcessHandle> children = process.descendants().toList();
+    process.toHandle().destroyForcibly();
+    children.forEach(ProcessHandle::destroyForcibly);
+  }
+
+  /** A running program. Closing it kills it and its children. */
   final class Program implements Closeable {
     private final Process process;
     private final Path errors;
@@ -140,9 +204,18 @@ final class UnprivilegedUser {
     private int from;
     private int to;
 
-    private Program(Process process, Path errors) {
+    private Program(Process process, ProcessBuilder builder) {
       this.process = process;
-      this.errors = errors;
+      this.errors = builder.redirectError().file().toPath();
+      running.add(process);
+    }
+
+    boolean isAlive() {
+      return process.isAlive();
+    }
+
+    OutputStream input() {
+      return process.getOutputStream();
     }
 
     /** Its stdout. Use either this or {@link #line}. */
@@ -181,7 +254,8 @@ final class UnprivilegedUser {
 
     @Override
     public void close() throws IOException {
-      process.destroyForcibly();
+      kill(process);
+      process.destroyForcibly(); // Also closes its pipes.
       running.remove(process);
       Files.deleteIfExists(errors);
     }

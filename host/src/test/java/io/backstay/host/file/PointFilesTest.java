@@ -1,5 +1,6 @@
 package io.backstay.host.file;
 
+import static io.backstay.host.file.ServedDisk.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
@@ -19,10 +20,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -44,7 +44,7 @@ class PointFilesTest {
 
   private final Tools tools = new Tools(System.getenv("PATH"));
   private Path directory;
-  private Served served;
+  private ServedDisk served;
   private FileSystems.Disk files;
 
   @BeforeAll
@@ -64,6 +64,8 @@ class PointFilesTest {
     Path certificates = Files.createDirectories(root.resolve("usr/lib/certs"));
     Files.writeString(certificates.resolve("ca.crt"), "certificate");
     Files.createSymbolicLink(certificates.resolve("ca.pem"), Path.of("ca.crt"));
+    Files.createLink(root.resolve("usr/lib/same.crt"), certificates.resolve("ca.crt"));
+    tools.run("touch", "-h", "-d", "@1000000000", certificates.resolve("ca.pem").toString());
     for (String name : List.of("0.0", "x.0"))
       Files.createSymbolicLink(certificates.resolve(name), Path.of("ca.pem"));
     tools.run("mkfifo", certificates.resolve("pipe").toString());
@@ -83,33 +85,13 @@ class PointFilesTest {
     tools.run("ntfscp", ntfs.toString(), root.resolve("etc/fstab").toString(), "/boot.ini");
     copy(ext, disk, STARTS[0]);
     copy(ntfs, disk, STARTS[1]);
-    served = new Served(disk);
+    served = new ServedDisk(disk);
     files = served.files;
   }
 
   @AfterAll
   void stop() throws IOException {
     if (served != null) served.close();
-  }
-
-  /** Serves a disk as an archive serves a point. */
-  private final class Served implements AutoCloseable {
-    final FileSystems.Disk files;
-    private final Process server;
-
-    Served(Path disk) throws Exception {
-      Path socket = directory.resolve(disk.getFileName() + ".sock");
-      server = tools.start("nbdkit", "-f", "-U", socket.toString(), "file", disk.toString());
-      while (!Files.exists(socket) && server.isAlive()) Time.system().sleep(Duration.ofMillis(20));
-      files =
-          new GuestFileSystems(tools, Time.system(), "test").open("nbd+unix:///?socket=" + socket);
-    }
-
-    @Override
-    public void close() throws IOException {
-      files.close();
-      server.destroy();
-    }
   }
 
   private Path image(String name, int mebibytes) throws IOException {
@@ -129,16 +111,7 @@ class PointFilesTest {
     }
   }
 
-  private static Extraction.Copied get(FileSystems.Disk from, String path, Path to)
-      throws Exception {
-    Found found = from.find(path, null);
-    String name = path.substring(path.lastIndexOf('/') + 1);
-    try (Extraction extraction = Extraction.to(to, name.isEmpty() ? "root" : name)) {
-      return extraction.finish(from.copy(found.partition(), found.path(), extraction));
-    }
-  }
-
-  private void assertRefused(RefusalCode code, String path, Integer partition) {
+  private void assertRefused(RefusalCode code, String path, String partition) {
     assertThatThrownBy(() -> files.find(path, partition))
         .asInstanceOf(type(RefusedException.class))
         .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
@@ -146,17 +119,17 @@ class PointFilesTest {
 
   @Test
   void partitionsAreListedWithTheirContents() {
-    assertThat(files.partitions()).extracting(Partition::number).containsExactly(1, 2, 3);
+    assertThat(files.partitions()).extracting(Partition::name).containsExactly("1", "2", "3");
     assertThat(files.partitions())
         .extracting(Partition::type)
         .containsExactly(Optional.of("ext4"), Optional.of("ntfs"), Optional.empty());
-    assertThat(files.partitions().getFirst().offset()).isEqualTo(STARTS[0]);
+    assertThat(files.partitions().getFirst().sizeBytes()).isEqualTo(32 * MIB);
   }
 
   @Test
   void aPathIsFoundInThePartitionThatHasIt() throws Exception {
     Found found = files.find("etc", null);
-    assertThat(found.partition().number()).isEqualTo(1);
+    assertThat(found.partition().name()).isEqualTo("1");
     assertThat(found.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrder("fstab", "link", "ssh");
@@ -165,7 +138,7 @@ class PointFilesTest {
     assertThat(file.modified()).isPresent();
     assertRefused(RefusalCode.NOT_FOUND, "etc/passwd", null);
     assertRefused(RefusalCode.BAD_INPUT, "", null);
-    assertRefused(RefusalCode.UNSUPPORTED, "", 3);
+    assertRefused(RefusalCode.UNSUPPORTED, "", "3");
   }
 
   @Test
@@ -198,31 +171,35 @@ class PointFilesTest {
     assertRefused(RefusalCode.NOT_FOUND, "loop/file", null);
   }
 
-  /** Without the XFS log, the metadata can point to the blocks of another file. */
-  @Slow
+  /** Rule V15. */
   @Test
-  void aMountedXfsIsReadableOnlyIfItWasFrozen() throws Exception {
-    String script =
-        """
-        mount -o loop "$1" "$2" && trap 'umount "$2"' EXIT && echo new >"$2/etc/fstab" && sync "$2/etc/fstab" &&
-        : >"$2/$(printf 'two\\nlines')" && cp --sparse=always "$1" "$1.used" && fsfreeze -f "$2" && cp --sparse=always "$1" "$1.frozen" && fsfreeze -u "$2"
-        """;
-    Path disk = xfs("mounted");
-    Path mount = Files.createDirectory(directory.resolve("mount"));
-    Assumptions.assumeTrue(
-        tools.succeeds("sh", "-c", script, "sh", disk.toString(), mount.toString()),
-        "mounting XFS");
+  void hardLinksAndTheTimesOfLinksAreRestored() throws Exception {
+    Path to = directory.resolve("hard");
+    get(files, "usr/lib", to);
+    assertThat(Files.isSameFile(to.resolve("lib/same.crt"), to.resolve("lib/certs/ca.crt")))
+        .isTrue();
+    assertThat(to.resolve("lib/same.crt")).hasContent("certificate");
+    assertThat(
+            Files.getLastModifiedTime(to.resolve("lib/certs/ca.pem"), LinkOption.NOFOLLOW_LINKS)
+                .toMillis())
+        .isEqualTo(1_000_000_000_000L);
+  }
 
-    try (Served used = new Served(directory.resolve("mounted.used"))) {
-      assertThatThrownBy(() -> used.files.find("etc/fstab", null))
-          .hasMessageContaining("must be replayed");
-    }
-    try (Served frozen = new Served(directory.resolve("mounted.frozen"))) {
-      get(frozen.files, "etc/fstab", directory.resolve("from-frozen"));
-      assertThat(directory.resolve("from-frozen/fstab")).hasContent("new\n");
-      assertThat(get(frozen.files, "", directory.resolve("all")).problem())
-          .as("a name with a line break")
-          .isPresent();
+  /** Rule V15. 7-Zip would return wrong bytes for some of these. */
+  @Test
+  void withoutLibguestfsTheErrorTellsHowToInstallIt() throws Exception {
+    Path bin = Files.createDirectory(directory.resolve("bin"));
+    for (String name : List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv", "partx", "7zz"))
+      Files.createSymbolicLink(bin.resolve(name), Path.of(tools.path(name)));
+    FileSystems without = new GuestFileSystems(new Tools(bin.toString()), Time.system(), "test");
+    for (String feature : List.of("inline_data", "bigalloc", "encrypt")) {
+      Path disk = image(feature, 32);
+      tools.run("mkfs.ext4", "-q", "-O", feature, disk.toString());
+      try (ServedDisk one = new ServedDisk(disk, without)) {
+        assertThatThrownBy(() -> one.files.find("", null))
+            .asInstanceOf(type(RefusedException.class))
+            .satisfies(e -> assertThat(e.refusal().next()).contains("apt install guestfish"));
+      }
     }
   }
 
@@ -241,7 +218,7 @@ class PointFilesTest {
     tools.run("sh", "-c", script, "sh", tree.toString());
     tools.run("mkfs.ext4", "-q", "-d", tree.toString(), disk.toString());
     Path to = directory.resolve("from-hostile");
-    try (Served one = new Served(disk)) {
+    try (ServedDisk one = new ServedDisk(disk)) {
       assertThat(get(one.files, "d", to).problem()).isEmpty();
       for (String name : List.of("-x", "@x", "*", " a = b ", "a\\b", "latin\uefe9"))
         assertThat(get(one.files, "d/" + name, to.resolve("single")).bytes())
@@ -259,7 +236,7 @@ class PointFilesTest {
     copy(directory.resolve("ext"), disk, 0);
     tools.run("debugfs", "-w", "-R", "sif /etc/fstab block[0] 0", disk.toString());
     Path to = directory.resolve("rest");
-    try (Served one = new Served(disk)) {
+    try (ServedDisk one = new ServedDisk(disk)) {
       assertThat(get(one.files, "", to).problem()).get().asString().contains("etc/fstab");
     }
     assertThat(to.resolve("root.incomplete/etc/fstab")).doesNotExist();
@@ -283,7 +260,7 @@ class PointFilesTest {
     try (FileChannel disk = FileChannel.open(damaged, StandardOpenOption.WRITE)) {
       disk.write(ByteBuffer.allocate(1024), 2048); // The position of the file system's tables.
     }
-    try (Served one = new Served(damaged)) {
+    try (ServedDisk one = new ServedDisk(damaged)) {
       Path to = directory.resolve("saved");
       get(one.files, "etc/fstab", to);
       assertThat(to.resolve("fstab")).hasContent("UUID=1 / ext4\n");
@@ -293,9 +270,9 @@ class PointFilesTest {
   /** Reading a hostile file system terminates, and reports what could not be read. */
   @Slow
   @ParameterizedTest
-  @ValueSource(strings = {"ext", "ntfs", "xfs"})
+  @ValueSource(strings = {"ext", "ntfs"})
   void damageNeverStopsTheReader(String type) throws Exception {
-    Path whole = type.equals("xfs") ? xfs("whole-xfs") : directory.resolve(type);
+    Path whole = directory.resolve(type);
     for (int seed = 0; seed < DAMAGED; seed++) {
       Random random = new Random(seed);
       Path damaged = directory.resolve("%s-damaged-%d".formatted(type, seed));
@@ -307,7 +284,7 @@ class PointFilesTest {
           disk.write(ByteBuffer.wrap(sector), random.nextInt(4 * MIB / 512) * 512L);
         }
       }
-      try (Served one = new Served(damaged)) {
+      try (ServedDisk one = new ServedDisk(damaged)) {
         get(
             one.files,
             type.equals("ntfs") ? "boot.ini" : "etc",
@@ -317,48 +294,6 @@ class PointFilesTest {
       }
       Files.delete(damaged);
     }
-  }
-
-  @Test
-  void xfsFilesAreRestored() throws Exception {
-    Path disk = xfs("xfs");
-    try (Served one = new Served(disk)) {
-      assertThat(one.files.find("etc", null).entries())
-          .extracting(FileEntry::name)
-          .containsExactlyInAnyOrder("fstab", "key", "link");
-      Path to = directory.resolve("from-xfs");
-      Extraction.Copied etc = get(one.files, "etc", to);
-      assertThat(etc.problem()).isEmpty();
-      assertThat(etc.files()).isEqualTo(2);
-      assertThat(to.resolve("etc/fstab")).hasContent("UUID=1 / ext4\n");
-      assertThat(to.resolve("etc/key")).hasBinaryContent(new byte[300_000]);
-      assertThat(Files.readSymbolicLink(to.resolve("etc/link"))).isEqualTo(Path.of("fstab"));
-      assertThat(
-              PosixFilePermissions.toString(Files.getPosixFilePermissions(to.resolve("etc/fstab"))))
-          .isEqualTo("rw-r-----");
-    }
-  }
-
-  private Path xfs(String name) throws IOException, InterruptedException {
-    for (String tool : List.of("mkfs.xfs", "xfs_db")) Assumptions.assumeTrue(tools.has(tool), tool);
-    Path disk = image(name, 400);
-    Path proto =
-        Files.writeString(
-            directory.resolve("proto"),
-            """
-            /none
-            0 0
-            d--755 0 0
-            etc d--755 0 0
-            fstab ---640 0 0 %1$s/etc/fstab
-            key ---600 0 0 %1$s/etc/ssh/key
-            link l--777 0 0 fstab
-            $
-            $
-            """
-                .formatted(directory.resolve("root")));
-    tools.run("mkfs.xfs", "-q", "-p", proto.toString(), disk.toString());
-    return disk;
   }
 
   /** A guest's file system may attack the program that reads it. */

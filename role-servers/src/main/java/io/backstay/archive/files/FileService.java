@@ -213,7 +213,7 @@ public final class FileService {
     reader.send(
         new Message.FilesFound(
             disk.partitions(),
-            Optional.of(found.partition().number()),
+            Optional.of(found.partition().name()),
             found.entry(),
             disk.wasRepaired(found.partition())));
     return found;
@@ -228,7 +228,7 @@ public final class FileService {
             .formatted(
                 open.volume(),
                 open.gid(),
-                open.partition().map(" --partition %d"::formatted).orElse(""),
+                open.partition().map(" --partition %s"::formatted).orElse(""),
                 isImage ? "" : " /" + open.path());
     LOG.info("{} at {}: {}", user, from, command);
     Instant began = time.now();

@@ -34,18 +34,19 @@ public interface FileSystems {
 
   /** Thread-safe. Closing it makes the calls in progress fail. */
   interface Disk extends Closeable {
+    /** Includes logical volumes and subvolumes once another call has had to look for them. */
     List<Partition> partitions();
 
-    /** The partitions with a supported file system. */
-    List<Partition> readable();
+    /** The partitions, logical volumes and subvolumes with a supported file system. */
+    List<Partition> readable() throws RefusedException, IOException, InterruptedException;
 
     /**
      * Searches all file systems, because a guest's paths do not identify their partition.
      *
-     * @param wanted partition number; null if none was specified
+     * @param wanted the name of a partition; null if none was specified
      * @throws RefusedException unless exactly one file system contains the path
      */
-    Found find(String path, Integer wanted)
+    Found find(String path, String wanted)
         throws RefusedException, IOException, InterruptedException;
 
     /**

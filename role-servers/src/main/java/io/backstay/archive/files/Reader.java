@@ -124,7 +124,13 @@ final class Reader implements FileSink {
   @Override
   public void begin(FileEntry entry, int mode)
       throws RefusedException, IOException, InterruptedException {
-    send(new Message.FileBegin(entry, mode));
+    send(new Message.FileBegin(entry, mode, Optional.empty()));
+  }
+
+  @Override
+  public void beginHardLink(FileEntry entry, int mode, String inode)
+      throws RefusedException, IOException, InterruptedException {
+    send(new Message.FileBegin(entry, mode, Optional.of(inode)));
   }
 
   @Override
