@@ -56,8 +56,8 @@ Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$stage" | cut -f1)
 Depends: bash, libc6, libisal2, passwd, util-linux
-Recommends: fuse3, nbdfuse, nbdkit, smartmontools
-Suggests: nbd-client, e2fsprogs
+Recommends: 7zip, e2fsprogs, fuse3, guestfish, libguestfs-xfs, nbdfuse, nbdkit, smartmontools
+Suggests: nbd-client
 Description: continuous backup and disaster recovery of block volumes
  Brings its own Java and its own Temporal server. To start: backstay up
 EOF

@@ -207,7 +207,7 @@ function Directory({ here, listing, data, file }) {
     listing.error
       ? failure(listing.error)
       : !data
-        ? loading('Reading the file system… With LVM, XFS or Btrfs, this can take half a minute.')
+        ? loading('Reading the file system… With LVM, XFS or Btrfs, this can take a minute.')
         : !isOpen
           ? partitionTable(here, partitions)
           : shown.length === 0

@@ -1,6 +1,5 @@
 package io.backstay.host.file;
 
-import java.util.HashSet;
 import io.backstay.archive.files.FileSystems;
 import io.backstay.archive.files.FileSystems.Found;
 import io.backstay.device.Tools;
@@ -18,6 +17,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
