@@ -8,6 +8,7 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
   restore      beside a download through the gateway, nbdkit and nbdcopy, dd, qemu-img
   nbd          a logged volume beside nbdkit and qemu-nbd, with fio
+  files        single files from XFS on LVM, beside guestfish
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
@@ -145,6 +146,28 @@ restore() {
   copies "$(find "$work/group/servers" -path '*/volumes/vol0/image-*.raw' | sort | tail -n 1)"
   race "restore of $size bytes"
   peaks
+}
+
+# A guest with its root on LVM. Each round closes the point, so that its first request has to start the appliance.
+files() {
+  type -P guestfish >/dev/null || die 1 "missing programs: guestfish"
+  local source=$work/source i name
+  mkdir -p "$source/root/etc"
+  echo "/dev/vg/root / xfs defaults 0 0" >"$source/root/etc/fstab"
+  echo guest >"$source/root/etc/hostname"
+  head -c 256M /dev/urandom >"$source/root/large"
+  took "guestfish -N $source/disk=bootrootlv:/dev/vg/root:ext4:xfs:1G -m /dev/vg/root copy-in $source/root/* /"
+  bs up >/dev/null
+  bs volume add vol0 --kind plain --device "$source/disk" >/dev/null
+  bs backup full vol0 >/dev/null
+  for ((i = 0; i < rounds; i++)); do
+    timed "the first file" file get vol0 /etc/fstab --to "$work/copy/etc"
+    timed "the next file" file get vol0 /etc/hostname --to "$work/copy/etc"
+    timed "a file of 256 MiB" file get vol0 /large --to "$work/copy"
+    took "diff -r $source/root $work/copy; rm -r $work/copy"
+    for name in $(bs export vol0 --list | jq -r '.[].name'); do bs export vol0 --close "$name" --yes >/dev/null; done
+    timed_shell "guestfish, one file" "guestfish --ro --format=raw -a $source/disk -m /dev/vg/root download /etc/fstab - | cmp $source/root/etc/fstab"
+  done
 }
 
 hash_backup() {
@@ -381,7 +404,7 @@ run_bench() {
   mkdir -p "$work"
   trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,disks,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
   case $what in
-    full-backup | hash-backup | restore | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
+    full-backup | hash-backup | restore | files | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
     console)
       # shellcheck source=deployment/bench-console.sh
       source "$root/deployment/bench-console.sh"
