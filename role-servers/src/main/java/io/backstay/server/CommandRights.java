@@ -146,7 +146,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.WriteSchedule _,
           Command.RemoveSchedule _ ->
           RUNS;
-      
+
       // virtual machines; the receiver also checks the operator's signatures
       case MachineCommand.ListMachines list -> list.fresh() ? MEMBERS : VIEWERS;
       case MachineCommand.IncludeMachine _,

@@ -195,7 +195,7 @@ public final class StorageService implements RoleService {
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.ForLoggedVolume change ->
           loggedCommands.answer(change, one -> facts(one, Map.of()));
-      
+
       case CommonCommand step -> commonSnapshots.answer(step);
       case HashRanges hash -> logged.compared(hash.volume()).hash(hash, parts.pool());
       case HashSource hash -> hashed(hash);

@@ -337,6 +337,7 @@ public sealed interface Command {
 
   /** Commands by which a storage server reads a virtual machine's points from an archive. */
   sealed interface ForBorrowers extends Command permits BorrowCommand {}
+
   /** The steps of one snapshot of several volumes. */
   sealed interface ForCommonSnapshot extends Command permits CommonCommand {}
 

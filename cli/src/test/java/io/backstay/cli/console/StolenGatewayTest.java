@@ -44,6 +44,7 @@ class StolenGatewayTest {
   private static final Set<String> ANSWERED =
       Set.of(
           "Describe",
+          "DescribeNode",
           "DescribeWorker",
           "ListVolumes",
           "ListPoints",

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One volume's part in a snapshot of several volumes (rule S5, decision 0042).
+ * One volume's part in a snapshot of several volumes (rule S5, decision 0041).
  *
  * <pre>
  *   hold      new writes wait; two undecided cuts are placed at the end of the log
