@@ -122,7 +122,7 @@ class MachineHostDiesTest {
 
   @AfterAll
   void stop() throws Exception {
-    if (hosts != null) hosts.close();
+ if (hosts != null && System.getenv("KEEPX") == null) hosts.close();
   }
 
   @Test
@@ -130,6 +130,7 @@ class MachineHostDiesTest {
   void aPolicyBacksUpTheGuestAndADiskThatIsAttachedLater() throws Exception {
     JsonNode added = operator("vm add web --archive a1 --schedule 1d --keep 14d --copy a0");
     assertThat(added.path("warnings")).isEmpty();
+ assertThat(operator("point list web-vda --archive a0")).hasSize(1);
     on(
         "h2",
         "qemu-img create -f qcow2 %s/data.qcow2 256M".formatted(IMAGES),
@@ -242,8 +243,8 @@ class MachineHostDiesTest {
   @Test
   @Order(5)
   void filesAreDownloadedThroughTheConsole() throws Exception {
-    String token = operator("console token --name files --rights files").path("token").asText();
-    String url = operator("console").path("url").asText().replaceAll("(//[^/]+).*", "$1");
+    String token = operator("console token --name files --may see,files").path("token").asText();
+    String url = Cbor.json().readTree(on("h1", "backstay console -o json")).path("url").asText().replaceAll("(//[^/]+).*", "$1");
     for (String file : List.of("/srv/data", "/etc/fstab"))
       timed(
           "the download of " + file,
@@ -252,7 +253,7 @@ class MachineHostDiesTest {
                 on(
                     "h1",
                     "set -o pipefail",
-                    "curl -fsSk -H 'Authorization: Bearer %s' '%s/api/v1/volumes/web-vda/download?path=%s' | sha256sum"
+                    "curl -fsSk -H 'Authorization: Bearer %s' %s/api/v1/volumes/web-vda/download -d path=%s | sha256sum"
                         .formatted(token, url, file));
             assertThat(sums).contains(sum.split(" ")[0]);
           });
@@ -261,7 +262,7 @@ class MachineHostDiesTest {
   @Test
   @Order(6)
   void aScheduledDrillBootsTheGuestAndFailsWithoutItsBootLoader() throws Exception {
-    operator("schedule add boots --run drill-vm --volumes 'vm:*' --every 7d --timeout 3m");
+    operator("schedule add boots --run drill-vm --volumes 'vm:*' --every 7d --timeout 2m");
     operator("schedule trigger boots");
     await("a drill", () -> !lastDrill().isEmpty());
     assertThat(lastDrill()).isEqualTo("BOOTED");

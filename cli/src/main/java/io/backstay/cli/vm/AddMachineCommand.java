@@ -143,7 +143,7 @@ final class AddMachineCommand extends ShellCommand {
                 ? "no virtual machines yet; new ones will be added"
                 : "%s: %s%s; %s"
                     .formatted(Names.some(added.vms()), Names.some(added.volumes()), with, next));
-    RetentionText.tell(shell, added.volumes());
+    if (policy == null || policy.keep == null) RetentionText.tell(shell, added.volumes());
     return 0;
   }
 }

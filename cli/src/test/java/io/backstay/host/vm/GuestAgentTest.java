@@ -232,7 +232,7 @@ class GuestAgentTest {
           "--hmp",
           "qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"write -P 7 0 256M\"");
 
-      devices.freeze(busy, List.of(busy)).orElseThrow();
+      assertThat(devices.freeze(busy, List.of(busy))).isPresent();
       if (isFilled) tools.succeeds("sh", "-c", "cat /dev/zero >" + scratch.resolve("filler"));
 
       assertThat(inGuest("dd if=/dev/zero of=/dev/vdb bs=4M count=64 oflag=direct")).isZero();

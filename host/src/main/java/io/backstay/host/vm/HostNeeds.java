@@ -146,9 +146,9 @@ final class HostNeeds {
       Optional<String> network = VirtualMachine.attribute(source, "network");
       if (network.isPresent() && !libvirt.networks().contains(network.get()))
         missing.add("an active network '%s' (see 'virsh net-list --all')".formatted(network.get()));
-      VirtualMachine.attribute(source, "bridge")
-          .filter(bridge -> network.isEmpty() && !Files.exists(Path.of("/sys/class/net", bridge)))
-          .ifPresent(bridge -> missing.add("the bridge " + bridge));
+      Optional<String> bridge = VirtualMachine.attribute(source, "bridge");
+      if (network.isEmpty() && bridge.isPresent() && !hasInterface(bridge.get()))
+        missing.add("the bridge " + bridge.get());
     }
     for (String file : List.of("loader", "kernel", "initrd", "emulator"))
       for (Element element : VirtualMachine.elements(domain, file)) {
@@ -163,6 +163,11 @@ final class HostNeeds {
       missing.add("a TPM emulator (Debian packages swtpm and swtpm-tools)");
     missingMachineType(libvirt).ifPresent(missing::add);
     return List.copyOf(missing);
+  }
+
+  /** In a container, /sys may show another network namespace. Java omits interfaces without addresses. */
+  private static boolean hasInterface(String name) throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/net/dev")).stream().anyMatch(line -> line.strip().startsWith(name + ":"));
   }
 
   private Optional<String> missingMachineType(Libvirt libvirt) throws IOException {

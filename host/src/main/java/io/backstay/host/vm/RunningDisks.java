@@ -1,5 +1,7 @@
 package io.backstay.host.vm;
 
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
 import io.backstay.seam.CannotFreezeException;
