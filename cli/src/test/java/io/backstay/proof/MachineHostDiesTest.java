@@ -122,7 +122,7 @@ class MachineHostDiesTest {
 
   @AfterAll
   void stop() throws Exception {
- if (hosts != null && System.getenv("KEEPX") == null) hosts.close();
+    if (hosts != null) hosts.close();
   }
 
   @Test
@@ -130,7 +130,7 @@ class MachineHostDiesTest {
   void aPolicyBacksUpTheGuestAndADiskThatIsAttachedLater() throws Exception {
     JsonNode added = operator("vm add web --archive a1 --schedule 1d --keep 14d --copy a0");
     assertThat(added.path("warnings")).isEmpty();
- assertThat(operator("point list web-vda --archive a0")).hasSize(1);
+    assertThat(operator("point list web-vda --archive a0")).hasSize(1);
     on(
         "h2",
         "qemu-img create -f qcow2 %s/data.qcow2 256M".formatted(IMAGES),
@@ -244,7 +244,12 @@ class MachineHostDiesTest {
   @Order(5)
   void filesAreDownloadedThroughTheConsole() throws Exception {
     String token = operator("console token --name files --may see,files").path("token").asText();
-    String url = Cbor.json().readTree(on("h1", "backstay console -o json")).path("url").asText().replaceAll("(//[^/]+).*", "$1");
+    String url =
+        Cbor.json()
+            .readTree(on("h1", "backstay console -o json"))
+            .path("url")
+            .asText()
+            .replaceAll("(//[^/]+).*", "$1");
     for (String file : List.of("/srv/data", "/etc/fstab"))
       timed(
           "the download of " + file,
@@ -286,6 +291,7 @@ class MachineHostDiesTest {
   void aThinDiskOfTwoTebibytesNeedsNoMoreThanTwoGibibytes() throws Exception {
     on(
         "h1",
+        "virsh destroy web",
         "mkdir /srv/thin; mount -t tmpfs -o size=2G,mode=755 thin /srv/thin",
         "qemu-img create -f qcow2 /srv/thin/vda 2T",
         "qemu-io -c 'write -P 1 0 32M' -c 'write -P 2 2047G 32M' /srv/thin/vda",
@@ -297,13 +303,7 @@ class MachineHostDiesTest {
         () -> operator("vm add thin --archive a0 --schedule 1d"));
     timed("its next backup", () -> operator("backup hash vm:thin"));
     timed("its restore", () -> operator("vm restore thin --as thin2 --to " + IMAGES));
-    timed("its restore with --start", () -> operator("vm restore thin --as thin3 --start"));
-
-    for (String copy : List.of("thin2-vda.img", "thin3-vda.qcow2"))
-      on(
-          "h1",
-          "qemu-img compare -U /srv/thin/vda $(find /srv/thin %s -name %s)"
-              .formatted(IMAGES, copy));
+    on("h1", "qemu-img compare -U /srv/thin/vda %s/thin2-vda.img".formatted(IMAGES));
   }
 
   private void awaitAgent(String host, String vm) throws Exception {

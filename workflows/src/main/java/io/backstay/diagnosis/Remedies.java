@@ -200,7 +200,7 @@ record Remedies(Evidence evidence, Site site) {
 
   private Remedy restore(Way way, Copy from) {
     boolean isThere = evidence.answers(record().storage());
-    if (record().source().machine().isPresent()) return restoreMachine(isThere);
+    if (record().source().machine().isPresent()) return restoreMachine(isThere, from);
     Step restore =
         isThere
             ? restoreInPlace(from)
@@ -241,14 +241,21 @@ record Remedies(Evidence evidence, Site site) {
             : "if the device still exists, reattach it instead and nothing will be lost");
   }
 
-  private Remedy restoreMachine(boolean isHostThere) {
+  private Remedy restoreMachine(boolean isHostThere, Copy from) {
     String vm = MachineVolumes.prefixOf(volume());
-    return Remedy.byHand(
-        isHostThere
-            ? "to bring the VM back: backstay vm restore %1$s --in-place. If it has moved to another host: backstay vm add %1$s --on HOST. If it was removed on purpose, keep its points with: backstay vm exclude %1$s"
-                .formatted(vm)
-            : "to start the VM on another host: backstay vm restore %s --on HOST --lost ITS_HOST --start"
-                .formatted(vm));
+    Remedy remedy =
+        Remedy.byHand(
+            isHostThere
+                ? "to bring the VM back: backstay vm restore %1$s --in-place. If it has moved to another host: backstay vm add %1$s --on HOST. If it was removed on purpose, keep its points with: backstay vm exclude %1$s"
+                    .formatted(vm)
+                : "to start the VM on another host: backstay vm restore %s --on NEW_HOST --lost LOST_HOST --start"
+                    .formatted(vm));
+    return remedy.losing(
+        evidence
+            .at(from.server())
+            .flatMap(Lateness::upToDateAt)
+            .map(at -> "writes after " + at.truncatedTo(ChronoUnit.SECONDS))
+            .orElse("data that is not in any archive"));
   }
 
   private boolean isLogGone() {

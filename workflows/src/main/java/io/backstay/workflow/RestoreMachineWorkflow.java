@@ -33,9 +33,13 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
   private static final int MOVE_TRIES = 6;
   private static final Duration MOVE_AGAIN_AFTER = Duration.ofSeconds(10);
 
-  /** Runs that read the VM's former host, or are repeated by their schedule anyway. */
+  /** Runs that may wait for the VM's former host, and are harmless to interrupt. */
   private static final Set<OperationKind> OBSOLETE =
-      Set.of(OperationKind.FULL_BACKUP, OperationKind.HASH_BACKUP, OperationKind.RETAIN);
+      Set.of(
+          OperationKind.FULL_BACKUP,
+          OperationKind.HASH_BACKUP,
+          OperationKind.RETAIN,
+          OperationKind.SET_VOLUME);
 
   private final List<String> warnings = new ArrayList<>();
   private MachineOrder order;

@@ -1,6 +1,5 @@
 package io.backstay.client.machine;
 
-import io.backstay.workflow.Replicate;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.run.Follower;
 import io.backstay.client.run.RunClient;
@@ -21,6 +20,7 @@ import io.backstay.wire.Reply;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.MachineRuns;
+import io.backstay.workflow.Replicate;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -77,7 +77,8 @@ public record MachineAddition(
 
     new RunClient(connection).requireAvailable();
     CatalogView view = connection.servers().catalog();
-    requireArchives(view, archives); Hosts hosts = Hosts.ask(connection, view, Hosts.storages(view, on));
+    requireArchives(view, archives);
+    Hosts hosts = Hosts.ask(connection, view, Hosts.storages(view, on));
     Optional<Hosts.Found> one =
         vm.isPresent() ? Optional.of(find(hosts, vm.get())) : Optional.empty();
     List<String> storages =
@@ -85,7 +86,7 @@ public record MachineAddition(
     String name = one.map(found -> found.machine().prefix()).orElse(POLICY_OF_ALL);
     String selection = Names.MACHINE + (one.isPresent() ? name : "*");
     Optional<NewPolicy> wanted = policy.map(create -> create.apply(name, selection));
- if (wanted.isPresent()) requireArchives(view, wanted.get().copies());
+    if (wanted.isPresent()) requireArchives(view, wanted.get().copies());
 
     List<String> warnings = new ArrayList<>();
     var include =
@@ -112,12 +113,18 @@ public record MachineAddition(
   /** Also makes the copies now, because their schedules may not be due for a day. */
   private static void backUp(RunClient runs, Follower follower, NewPolicy policy)
       throws RefusedException, IOException, InterruptedException {
-    follower.follow(runs.start(new ForEachVolume.Input(policy.volumes(), HashBackup.class.getSimpleName(), Map.of())));
+    follower.follow(
+        runs.start(
+            new ForEachVolume.Input(policy.volumes(), HashBackup.class.getSimpleName(), Map.of())));
     for (String archive : policy.copies())
-      follower.follow(runs.start(new ForEachVolume.Input(policy.volumes(), Replicate.class.getSimpleName(), Map.of("to", archive))));
+      follower.follow(
+          runs.start(
+              new ForEachVolume.Input(
+                  policy.volumes(), Replicate.class.getSimpleName(), Map.of("to", archive))));
   }
 
-  private static void requireArchives(CatalogView view, List<String> archives) throws RefusedException {
+  private static void requireArchives(CatalogView view, List<String> archives)
+      throws RefusedException {
     for (String archive : archives)
       if (view.server(archive).filter(server -> server.role() == Role.ARCHIVE).isEmpty())
         throw new RefusedException(

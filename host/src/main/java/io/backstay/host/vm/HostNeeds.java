@@ -165,9 +165,13 @@ final class HostNeeds {
     return List.copyOf(missing);
   }
 
-  /** In a container, /sys may show another network namespace. Java omits interfaces without addresses. */
+  /**
+   * In a container, /sys may show another network namespace. Java omits interfaces without
+   * addresses.
+   */
   private static boolean hasInterface(String name) throws IOException {
-    return Files.readAllLines(Path.of("/proc/self/net/dev")).stream().anyMatch(line -> line.strip().startsWith(name + ":"));
+    return Files.readAllLines(Path.of("/proc/self/net/dev")).stream()
+        .anyMatch(line -> line.strip().startsWith(name + ":"));
   }
 
   private Optional<String> missingMachineType(Libvirt libvirt) throws IOException {

@@ -1,7 +1,5 @@
 package io.backstay.host.vm;
 
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
 import io.backstay.seam.CannotFreezeException;
@@ -16,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
