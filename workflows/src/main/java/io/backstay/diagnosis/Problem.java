@@ -106,7 +106,10 @@ public record Problem(
     EXPORT_FAILS(false),
     /** libvirt does not respond on a host with backed-up VMs, so their state is unknown. */
     LIBVIRT_AWAY(true),
-    /** A host with backed-up VMs has others that are neither backed up nor excluded (rule V14). */
+    /**
+     * The group backs up VMs, but a host has some that are neither backed up nor excluded (rule
+     * V14).
+     */
     VM_UNPROTECTED(false),
     /** A disk or another part of a VM is neither backed up nor excluded (rule V14). */
     VM_INCOMPLETE(false),

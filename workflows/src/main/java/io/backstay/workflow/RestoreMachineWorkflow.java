@@ -67,15 +67,13 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
   private Result restore(MachinePreview preview) {
     warnings.addAll(preview.warnings());
     long totalBytes = preview.disks().stream().mapToLong(MachinePreview.Disk::sizeBytes).sum();
-    if (!order.start()) holding(preview.disks(), () -> copy(preview.disks(), totalBytes));
-    // From here on, the run cannot be cancelled: a guest may be writing to the new disks.
-    steps.detached(() -> {
-      String running = "%s is running on %s; copying its data".formatted(preview.vm(), plan.host());
-      machine.launch(preview.vm(), running, totalBytes);
-      steps.notes().share(null);
-      if (order.purpose() == MachineOrder.Purpose.ORIGINAL) moveVolumes(preview);
-      return null;
-    });
+    holding(
+        preview.disks(),
+        () -> {
+          if (!order.start()) copy(preview.disks(), totalBytes);
+          // From here on, the run cannot be cancelled: a guest may be writing to the new disks.
+          steps.detached(() -> launch(preview, totalBytes));
+        });
     Map<String, String> disks = new TreeMap<>();
     preview.disks().forEach(disk -> disks.put(disk.target(), disk.path()));
     return new Result(
@@ -87,6 +85,14 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
         disks,
         preview.former().orElse(null),
         warnings);
+  }
+
+  private Void launch(MachinePreview preview, long totalBytes) {
+    String running = "%s is running on %s; copying its data".formatted(preview.vm(), plan.host());
+    machine.launch(preview.vm(), running, totalBytes);
+    steps.notes().share(null);
+    if (order.purpose() == MachineOrder.Purpose.ORIGINAL) moveVolumes(preview);
+    return null;
   }
 
   /** Holds all points at once, so that retention cannot remove one while another is copied. */

@@ -48,7 +48,8 @@ public final class SharedRetentions {
 
   /** The policy of one schedule. Its signature is checked by the archive, not here. */
   public static Optional<SharedRetention> of(ScheduleRecord schedule) {
-    if (!(schedule.with().get("grant") instanceof String grant)) return Optional.empty();
+    if (!schedule.run().equals(Retain.class.getSimpleName())
+        || !(schedule.with().get("grant") instanceof String grant)) return Optional.empty();
     return Grants.decode(grant).map(SharedRetentions::read);
   }
 

@@ -181,6 +181,23 @@ class ChangingMachinesTest {
     define("mute", disk(image("mute", 10)));
     group.backstay("vm", "add", "mute", "--schedule", "1d").fitting("vm-add");
 
+    group.backstay(
+        "schedule",
+        "add",
+        "boots",
+        "--run",
+        "drill-vm",
+        "--volumes",
+        "vm:mute",
+        "--every",
+        "3650d",
+        "--timeout",
+        "1s");
+    group.backstay("schedule", "trigger", "boots");
+    LiveGroup.await(
+        "the drill",
+        () -> group.backstay("vm", "list").fitting("vm-list").findValue("drill") != null);
+    group.backstay("run", "wait", "machine-drill/mute");
     LiveGroup.Ran drill = group.backstay("drill", "restore", "--vm", "mute", "--timeout", "2s");
 
     assertThat(drill.exit()).isEqualTo(RefusalCode.NOT_CONFIRMED.exitCode());
@@ -207,6 +224,28 @@ class ChangingMachinesTest {
         .backstay("vm", "add", "tight", "--scratch-limit", "100M", "--schedule", "1d")
         .fitting("vm-add");
     assertThat(group.findings()).doesNotContain("vm-scratch-short");
+  }
+
+  @Test
+  void aRestoreIsRefusedOnlyIfItsDataDoesNotFit() throws Exception {
+    Path image = image("roomy", 12);
+    tools.run("truncate", "-s", "1G", image.toString());
+    define("roomy", disk(image));
+    group.backstay("vm", "add", "roomy", "--schedule", "1d").fitting("vm-add");
+    Path small = Files.createDirectory(directory.resolve("small"));
+    Assumptions.assumeTrue(
+        tools.succeeds("mount", "-t", "tmpfs", "-o", "size=3m,mode=700", "tmpfs", small.toString()),
+        "root");
+    try {
+      String[] restore = {
+        "vm", "restore", "roomy", "--as", "roomy2", "--to", small.toString(), "--dry-run"
+      };
+      assertThat(group.refused(restore)).contains("too little free space");
+      tools.run("mount", "-o", "remount,size=8m", small.toString());
+      group.backstay(restore).fitting("vm-restore-dry-run");
+    } finally {
+      tools.run("umount", small.toString());
+    }
   }
 
   private String backUp(String volumes) {

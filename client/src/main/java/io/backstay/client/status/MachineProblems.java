@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 /**
  * The findings about virtual machines (rules V11, V14 and V17).
  *
- * @param heard the VMs of the storage servers; a server that backs up none has no findings
+ * @param heard the VMs of the storage servers; empty if the group backs up no VM
  */
 record MachineProblems(
     CatalogView view,
@@ -43,8 +43,9 @@ record MachineProblems(
     List<Problem> problems = new ArrayList<>();
     new TreeMap<>(heard)
         .forEach((storage, listed) -> {
-          if (known.values().stream().noneMatch(one -> one.storage().equals(storage))) return;
-          listed.trouble().ifPresent(trouble -> problems.add(silent(storage, trouble)));
+          // Any host may have virsh without being a hypervisor.
+          if (known.values().stream().anyMatch(one -> one.storage().equals(storage)))
+            listed.trouble().ifPresent(trouble -> problems.add(silent(storage, trouble)));
           List<MachineFacts> unprotected = new ArrayList<>();
           for (MachineFacts machine : listed.machines()) {
             if (machine.coverage() == MachineFacts.Coverage.EXCLUDED) continue;

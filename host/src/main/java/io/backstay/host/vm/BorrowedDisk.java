@@ -77,6 +77,17 @@ final class BorrowedDisk implements Export {
     return all.array();
   }
 
+  /** The amount of data in the point, as far as it can be counted until the deadline. */
+  long dataBytes(long deadlineNanos) throws RefusedException, IOException, InterruptedException {
+    long data = 0;
+    for (long at = 0; at < disk.sizeBytes() && time.nanos() - deadlineNanos <= 0; ) {
+      Reply.BorrowedExtent extent = map(at);
+      if (!extent.hole()) data += extent.to() - at;
+      at = extent.to();
+    }
+    return data;
+  }
+
   private void read(long offset, ByteBuffer into)
       throws RefusedException, IOException, InterruptedException {
     for (long at = offset; into.hasRemaining(); ) {

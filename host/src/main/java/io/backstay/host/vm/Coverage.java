@@ -81,7 +81,11 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
       VirtualMachine machine, Optional<MachineVolumes> volumes) {
     return settings
         .choice(machine.uuid())
-        .or(() -> volumes.flatMap(one -> settings.choice(one.uuid())))
+        // An exclusion is not inherited: the new VM may have nothing but its name in common.
+        .or(() ->
+            volumes
+                .flatMap(one -> settings.choice(one.uuid()))
+                .filter(MachineSettings.Choice::included))
         .or(() ->
             settings
                 .choice(MachineSettings.ALL)

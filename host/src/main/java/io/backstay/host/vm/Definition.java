@@ -99,6 +99,14 @@ record Definition(String xml) {
       for (String device : List.of("interface", "vsock", "redirdev", "smartcard", "shmem"))
         for (Element element : VirtualMachine.elements(domain, device))
           element.getParentNode().removeChild(element);
+      // QEMU arguments, persistent memory and a real TPM would be shared with the original.
+      for (Element element : VirtualMachine.elements(domain, "*"))
+        if (element.getTagName().startsWith("qemu:")
+            || element.getTagName().equals("seclabel")
+            || element.getAttribute("model").matches("nvdimm|virtio-pmem")
+            || element.getTagName().equals("tpm")
+                && !VirtualMachine.attribute(VirtualMachine.first(element, "backend"), "type")
+                    .equals(Optional.of("emulator"))) element.getParentNode().removeChild(element);
       if (VirtualMachine.elements(domain, "video").isEmpty())
         child(child(VirtualMachine.first(domain, "devices").orElseThrow(), "video"), "model")
             .setAttribute("type", "vga");
@@ -139,6 +147,7 @@ record Definition(String xml) {
     for (String port : List.of("serial", "console", "parallel"))
       for (Element element : VirtualMachine.elements(domain, port)) {
         element.setAttribute("type", "pty");
+        remove(element, "log");
         remove(element, "source");
       }
     for (String one : ORIGINALS)
@@ -297,7 +306,8 @@ record Definition(String xml) {
   }
 
   private static void remove(Element parent, String name) {
-    VirtualMachine.first(parent, name).ifPresent(parent::removeChild);
+    for (Element element : VirtualMachine.elements(parent, name))
+      if (element.getParentNode().isSameNode(parent)) parent.removeChild(element);
   }
 
   static String text(Node node) throws IOException {

@@ -67,6 +67,26 @@ final class HostNeeds {
     return found;
   }
 
+  /**
+   * Whether a second VM may use one of the original's {@link #resources}, because it only reads it.
+   */
+  static boolean isShareable(String resource) {
+    return Stream.of(
+            "disk: ",
+            "os: <kernel",
+            "os: <initrd",
+            "os: <loader",
+            "os: <dtb",
+            "devices: <emulator",
+            "rng: ")
+        .anyMatch(resource::startsWith);
+  }
+
+  /** Whether any path in the definition passes the test. */
+  boolean mentions(Predicate<String> test) {
+    return VirtualMachine.elements(domain, "*").stream().flatMap(HostNeeds::paths).anyMatch(test);
+  }
+
   private static void collect(Element element, Predicate<String> ours, Set<String> found)
       throws IOException {
     if (isHostDevice(element, ours)
@@ -82,6 +102,9 @@ final class HostNeeds {
     return switch (name) {
       case "interface" -> !Set.of("network", "bridge", "user").contains(type);
       case "serial", "console", "parallel", "channel" -> Set.of("tcp", "udp").contains(type);
+      case "backend" ->
+          element.getAttribute("model").equals("egd")
+              || element.getParentNode().getNodeName().equals("tpm") && !type.equals("emulator");
       case "seclabel" -> !type.equals("dynamic") || !children(element).isEmpty();
       // A disk on the network or in a pool has no path.
       case "source" ->

@@ -2,8 +2,8 @@ package io.backstay.host.vm;
 
 import io.backstay.model.Names;
 import io.backstay.model.VmDisk;
-import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.Gate;
+import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,11 +49,15 @@ final class Inventory {
   private record Listing(
       List<Seen> machines, Optional<IOException> failure, long validUntilNanos) {}
 
+  private record Fresh(long beganNanos, List<Seen> machines) {}
+
   private record Refresh(Gate done, long beganNanos) {}
 
   private final Libvirt libvirt;
   private final MachineSettings settings;
   private final Time time;
+  private final Guard listing = new Guard();
+  private Optional<Fresh> newest = Optional.empty();
   private final AtomicReference<Refresh> refresh = new AtomicReference<>();
   private volatile Optional<Listing> last = Optional.empty();
 
@@ -103,9 +107,17 @@ final class Inventory {
     return mine;
   }
 
-  /** A new listing, which also has the sizes of running VMs' disks if their QEMUs respond. */
+  /**
+   * A listing that began after this call, and also has the sizes of running VMs' disks if their
+   * QEMUs respond. Callers share one, because the policies of all VMs may be due at once.
+   */
   List<Seen> fresh() throws IOException {
-    return list(_ -> true);
+    long asked = time.nanos();
+    try (var _ = listing.hold()) {
+      if (newest.filter(one -> one.beganNanos() - asked > 0).isEmpty())
+        newest = Optional.of(new Fresh(time.nanos(), list(_ -> true)));
+      return newest.get().machines();
+    }
   }
 
   private List<Seen> list(Predicate<VirtualMachine> isMeasured) throws IOException {
@@ -126,30 +138,38 @@ final class Inventory {
       } catch (IOException e) {
         // The sizes stay unknown. A backup asks for its own disk.
       }
+    // One call for all VMs, and none if no disk has an iothread.
+    boolean hasIoThreads =
+        all.keySet().stream()
+            .flatMap(one -> one.disks().stream())
+            .anyMatch(VirtualMachine.Disk::hasIoThread);
+    int version = hasIoThreads ? libvirt.qemuVersion() : 0;
     List<Seen> machines = new ArrayList<>();
     for (Map.Entry<VirtualMachine, Definition> one : all.entrySet())
-      machines.add(seen(one.getKey(), one.getValue(), sizes));
+      machines.add(seen(one.getKey(), one.getValue(), sizes, version));
     machines.sort(Comparator.comparing(seen -> seen.machine().name()));
     long now = time.nanos();
     last = Optional.of(new Listing(machines, Optional.empty(), now + REUSE_FACTOR * (now - began)));
     return machines;
   }
 
-  private Seen seen(VirtualMachine machine, Definition definition, Map<VmDisk, Long> all)
+  private Seen seen(
+      VirtualMachine machine, Definition definition, Map<VmDisk, Long> all, int qemuVersion)
       throws IOException {
     Map<String, Long> sizes = new TreeMap<>();
     Map<String, String> problems = new TreeMap<>();
     for (VirtualMachine.Disk disk : machine.disks()) {
       Optional<Long> size = Optional.ofNullable(all.get(new VmDisk(machine.uuid(), disk.target())));
       size.ifPresent(bytes -> sizes.put(disk.target(), bytes));
-      problem(machine, disk, size).ifPresent(problem -> problems.put(disk.target(), problem));
+      problem(machine, disk, size, qemuVersion)
+          .ifPresent(problem -> problems.put(disk.target(), problem));
     }
     Set<String> excluded = settings.get().excluded(machine.uuid());
     return new Seen(machine, sizes, problems, Accessories.of(definition, libvirt.home(), excluded));
   }
 
-  private Optional<String> problem(
-      VirtualMachine machine, VirtualMachine.Disk disk, Optional<Long> size) throws IOException {
+  private static Optional<String> problem(
+      VirtualMachine machine, VirtualMachine.Disk disk, Optional<Long> size, int qemuVersion) {
     String named = "disk %s of VM %s".formatted(disk.target(), machine.name());
     if (!Names.isTarget(disk.target()))
       return Optional.of(named + " has a kind of target name that Backstay does not know");
@@ -164,11 +184,8 @@ final class Inventory {
       if (size.isEmpty() && !Files.exists(Path.of(disk.source().orElseThrow())))
         return Optional.of("cannot open %s: %s is missing".formatted(named, disk.source().get()));
     }
-    try {
-      RunningDisks.requireSafe(libvirt, machine, List.of(disk.target()));
-      return Optional.empty();
-    } catch (CannotFreezeException e) {
-      return Optional.of(e.getMessage() + "; " + e.next());
-    }
+    return RunningDisks.danger(machine, qemuVersion)
+        .filter(_ -> disk.hasIoThread())
+        .map(danger -> danger.getMessage() + "; " + danger.next());
   }
 }

@@ -42,6 +42,7 @@ import org.slf4j.LoggerFactory;
 final class Launch {
   private static final Logger LOG = LoggerFactory.getLogger(Launch.class);
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration RETRY_AFTER = Duration.ofSeconds(5);
   private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
@@ -71,7 +72,8 @@ final class Launch {
             "restore " + job.preview().vm(),
             () -> {
               try {
-                while (!isStopped && !attempt()) ground.time().sleep(LOOK_EVERY);
+                while (!isStopped && !attempt())
+                  ground.time().sleep(waiting().isPresent() ? RETRY_AFTER : LOOK_EVERY);
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
               } finally {

@@ -5,6 +5,7 @@ import io.backstay.model.MachineVolumes;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.CannotFreezeException;
@@ -26,8 +27,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -47,8 +51,13 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
 
   private static final Duration CONFIRMATION_MAX = Duration.ofSeconds(8);
 
-  /** A host that is declared lost is asked only briefly, in case the operator is mistaken. */
-  private static final Duration OBJECTION_MAX = Duration.ofSeconds(2);
+  /** Hosts that need not confirm anything are asked only briefly, because they may be down. */
+  private static final Duration OBJECTION_MAX = Duration.ofSeconds(3);
+
+  private static final Duration MEASURING_MAX = Duration.ofSeconds(2);
+
+  /** The part of the free space that a restore leaves for the host's other guests. */
+  private static final int RESERVE_PART = 20;
 
   record Planned(RestoreJob job, Bundle bundle) {}
 
@@ -62,23 +71,30 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
         .require(ground.self().name(), order.volume(), volumes.storage());
     requireLibvirt();
     requireKnownDisks(volumes);
-    if (isOriginal()) requireOffElsewhere(view, volumes);
+    List<String> warnings = new ArrayList<>();
+    if (isOriginal()) warnings.addAll(requireOffElsewhere(view, volumes));
     Moments.Moment moment =
         new Moments(ground.self().servers(), ground.time(), volumes, order, access)
             .newestComplete(view);
     Optional<Definition> original = ground.libvirt().stored(volumes.uuid());
     Optional<Definition> present = original.filter(_ -> isOriginal());
 
-    List<String> warnings = new ArrayList<>(moment.warnings());
+    warnings.addAll(moment.warnings());
     List<String> resources = new ArrayList<>();
     RestoreJob job = job(volumes, moment, original, resources, warnings);
     requireFree(ground.libvirt(), job, moment.bundle());
+    requireUnrelated(job, moment.bundle());
+    if (!job.isRehearsal()) requireRoom(job, warnings);
     HostNeeds needs = new HostNeeds(job.definition(moment.bundle(), present, warnings::add));
     requireAvailable(needs);
     resources.addAll(needs.resources(path -> isOurs(job, moment.bundle(), path)));
-    // What the VM has on this host now, an administrator of this host has given it.
+    // What the VM has on this host now, an administrator of this host has given it. A second VM
+    // gets only what it can share safely.
     if (original.isPresent())
-      resources.removeAll(new HostNeeds(original.get()).resources(_ -> false));
+      new HostNeeds(original.get())
+          .resources(_ -> false).stream()
+              .filter(resource -> isOriginal() || HostNeeds.isShareable(resource))
+              .forEach(resources::remove);
     warnAboutDisks(job, moment.bundle(), warnings);
     return new Planned(job, moment.bundle());
   }
@@ -116,48 +132,65 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     requireOffElsewhere(view, volumes(view));
   }
 
-  /** Two running VMs with one identity would disturb the network, and could damage shared data. */
-  private void requireOffElsewhere(CatalogView view, MachineVolumes volumes)
+  /**
+   * Two running VMs with one identity would disturb the network, and could damage shared data. All
+   * hosts are asked, because the VM may have migrated since its last backup.
+   *
+   * @return a warning for each other host on which the VM is still defined
+   */
+  private List<String> requireOffElsewhere(CatalogView view, MachineVolumes volumes)
       throws RefusedException, InterruptedException {
-    Optional<String> home = view.server(volumes.storage()).map(ServerRecord::node);
-    if (home.equals(view.server(order.storage()).map(ServerRecord::node))) return;
-    String host = home.orElse(volumes.storage());
-    boolean isLost = order.lost().filter(lost -> home.isEmpty() || lost.equals(host)).isPresent();
-    Optional<Reply.Machines> there =
-        ask(volumes.storage(), isLost ? OBJECTION_MAX : CONFIRMATION_MAX);
+    Function<String, String> host =
+        server -> view.server(server).map(ServerRecord::node).orElse(server);
+    String home = host.apply(volumes.storage());
+    boolean needsConfirmation =
+        !home.equals(host.apply(order.storage()))
+            && order
+                .lost()
+                .filter(lost -> lost.equals(home) || view.server(volumes.storage()).isEmpty())
+                .isEmpty();
+    List<String> others =
+        view.servers(Role.STORAGE).stream()
+            .filter(server -> !server.node().equals(host.apply(order.storage())))
+            .map(ServerRecord::name)
+            .toList();
+    Map<String, Reply.Machines> heard =
+        ground
+            .self()
+            .servers()
+            .askAll(
+                others,
+                new MachineCommand.ListMachines(true),
+                Reply.Machines.class,
+                ground.time(),
+                needsConfirmation ? CONFIRMATION_MAX : OBJECTION_MAX);
     String attempted = "restore %s with its own identity".formatted(volumes.prefix());
-    if (there.flatMap(all -> all.find(volumes.uuid())).filter(MachineFacts::running).isPresent())
-      throw new RefusedException(
-          Refusal.of(RefusalCode.IN_USE, "the virtual machine is still running on " + host)
-              .attempted(attempted)
-              .next("shut it down there, or make a copy with --as NAME"));
-    if (isLost || there.filter(all -> all.trouble().isEmpty()).isPresent()) return;
+    Set<String> warnings = new TreeSet<>();
+    for (Map.Entry<String, Reply.Machines> one : heard.entrySet()) {
+      Optional<MachineFacts> twin = one.getValue().find(volumes.uuid());
+      if (twin.isEmpty()) continue;
+      String there = host.apply(one.getKey());
+      if (twin.get().running())
+        throw new RefusedException(
+            Refusal.of(RefusalCode.IN_USE, "the virtual machine is still running on " + there)
+                .attempted(attempted)
+                .next("shut it down there, or make a copy with --as NAME"));
+      warnings.add(
+          "the VM is still defined on %s, and must not start there. Run on that host: virsh undefine %s --keep-nvram"
+              .formatted(there, twin.get().name()));
+    }
+    Optional<Reply.Machines> own = Optional.ofNullable(heard.get(volumes.storage()));
+    if (!needsConfirmation || own.filter(all -> all.trouble().isEmpty()).isPresent())
+      return List.copyOf(warnings);
     throw new RefusedException(
-        Refusal.of(RefusalCode.IN_USE, "the virtual machine may still be running on " + host)
+        Refusal.of(RefusalCode.IN_USE, "the virtual machine may still be running on " + home)
             .attempted(attempted)
             .found(
-                there
-                    .flatMap(Reply.Machines::trouble)
+                own.flatMap(Reply.Machines::trouble)
                     .orElse(volumes.storage() + " does not respond"))
             .next(
                 "if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME"
-                    .formatted(host)));
-  }
-
-  private Optional<Reply.Machines> ask(String storage, Duration patience)
-      throws InterruptedException {
-    return ground
-        .self()
-        .servers()
-        .askAll(
-            List.of(storage),
-            new MachineCommand.ListMachines(true),
-            Reply.Machines.class,
-            ground.time(),
-            patience)
-        .values()
-        .stream()
-        .findFirst();
+                    .formatted(home)));
   }
 
   /** The job's preview contains the two lists, which the caller fills. */
@@ -297,6 +330,48 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
           Refusal.of(
                   RefusalCode.ALREADY_EXISTS, "the virtual machine was defined during the restore")
               .next("to replace its disks, repeat the command with --in-place"));
+  }
+
+  /**
+   * The new files need no approval, so the backup must not refer to them by itself. Otherwise, it
+   * could declare its CD image to be a qcow2 file, with any file of the host as the backing file.
+   */
+  private static void requireUnrelated(RestoreJob job, Bundle bundle)
+      throws RefusedException, IOException {
+    if (!new HostNeeds(bundle.definition()).mentions(path -> isOurs(job, bundle, path))) return;
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.BAD_INPUT,
+                "the backed-up definition already uses the names of the new files")
+            .next("choose another name with --as, or another directory with --to"));
+  }
+
+  /** A full file system would pause the other guests on it. Holes take no space. */
+  private void requireRoom(RestoreJob job, List<String> warnings)
+      throws RefusedException, IOException, InterruptedException {
+    String directory = job.files().directory();
+    long free = Files.getFileStore(Path.of(directory)).getUsableSpace();
+    long room = free - free / RESERVE_PART;
+    if (job.preview().disks().stream().mapToLong(MachinePreview.Disk::sizeBytes).sum() <= room)
+      return;
+    long deadline = ground.time().nanos() + MEASURING_MAX.toNanos();
+    long data = 0;
+    for (MachinePreview.Disk disk : job.preview().disks())
+      data +=
+          new BorrowedDisk(ground.self().servers(), access, disk, "", ground.time())
+              .dataBytes(deadline);
+    if (data > room)
+      throw new RefusedException(
+          Refusal.of(RefusalCode.TOO_SMALL, "%s has too little free space".formatted(directory))
+              .found(
+                  "%d MiB are free, and the disks contain at least %d MiB"
+                      .formatted(free >> 20, data >> 20))
+              .next(
+                  "free some space, choose another directory with --to, or leave out a disk with --without"));
+    if (ground.time().nanos() - deadline > 0)
+      warnings.add(
+          "the disks are larger than the %d MiB that are free in %s, and it is unknown whether their data fits"
+              .formatted(free >> 20, directory));
   }
 
   private void requireAvailable(HostNeeds needs) throws RefusedException, IOException {

@@ -164,18 +164,23 @@ final class RunningDisks implements FrozenDisks {
     return disks;
   }
 
-  static void requireSafe(Libvirt libvirt, VirtualMachine machine, List<String> targets)
+  private static void requireSafe(Libvirt libvirt, VirtualMachine machine, List<String> targets)
       throws IOException {
-    boolean hasIoThread =
-        machine.disks().stream()
-            .anyMatch(disk -> disk.hasIoThread() && targets.contains(disk.target()));
-    int version = hasIoThread ? libvirt.qemuVersion() : IO_THREADS_SINCE;
-    if (version < IO_THREADS_SINCE)
-      throw new CannotFreezeException(
-          "QEMU %d would crash because the disks of %s use iothreads"
-              .formatted(version, machine.name()),
-          "use QEMU %d or later, or remove 'iothread' from the disks with 'virsh edit %s'"
-              .formatted(IO_THREADS_SINCE, machine.name()));
+    if (machine.disks().stream()
+        .noneMatch(disk -> disk.hasIoThread() && targets.contains(disk.target()))) return;
+    Optional<CannotFreezeException> danger = danger(machine, libvirt.qemuVersion());
+    if (danger.isPresent()) throw danger.get();
+  }
+
+  /** Why this version of QEMU must not back up a disk with an iothread; empty if it may. */
+  static Optional<CannotFreezeException> danger(VirtualMachine machine, int version) {
+    if (version >= IO_THREADS_SINCE) return Optional.empty();
+    return Optional.of(
+        new CannotFreezeException(
+            "QEMU %d would crash because the disks of %s use iothreads"
+                .formatted(version, machine.name()),
+            "use QEMU %d or later, or remove 'iothread' from the disks with 'virsh edit %s'"
+                .formatted(IO_THREADS_SINCE, machine.name())));
   }
 
   /** Records the first shortage of this cut, so that {@code doctor} can report repeated ones. */

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -31,6 +32,9 @@ import java.util.stream.Stream;
 final class Scratch {
   /** libvirt's default directory for disk images. */
   static final Path IMAGES = Path.of("/var/lib/libvirt/images");
+
+  /** File systems that cannot allocate space beyond the end of a file. */
+  private static final Pattern WITHOUT_FALLOCATE = Pattern.compile("zfs|nfs4?|cifs|smb3|ceph");
 
   private static final long RESERVE_BYTES_MAX = 16L << 30;
 
@@ -107,9 +111,7 @@ final class Scratch {
     long room = Long.MAX_VALUE;
     for (String target : targets) {
       Path directory =
-          chosen.isPresent()
-              ? chosen.get()
-              : directory(machine.disk(target).flatMap(VirtualMachine.Disk::source), IMAGES);
+          chosen.isPresent() ? chosen.get() : usual(machine.disk(target).orElseThrow());
       deleteLeft(directory);
       long bytes = libvirt.size(new VmDisk(machine.uuid(), target)).orElse(0L);
       long free = Files.getFileStore(directory).getUsableSpace();
@@ -128,6 +130,12 @@ final class Scratch {
     // What is allocated ahead counts toward the limit, so it takes only a quarter of it.
     this.aheadBytes =
         Math.min(AHEAD_BYTES_MAX, Math.min(room / 2, limitBytes / 4) / targets.size());
+  }
+
+  private static Path usual(VirtualMachine.Disk disk) throws IOException {
+    Path beside = directory(disk.source(), IMAGES);
+    boolean canAllocate = !WITHOUT_FALLOCATE.matcher(Files.getFileStore(beside).type()).matches();
+    return canAllocate ? beside : directory(Optional.empty(), IMAGES);
   }
 
   private static long withTables(long bytes) {
@@ -207,7 +215,7 @@ final class Scratch {
       try {
         allocate(libvirt, part.file(), Math.min(part.mostBytes(), aheadBytes));
       } catch (IOException e) {
-        return Optional.of("its space cannot be allocated in advance: " + e.getMessage());
+        return Optional.of("its space cannot be allocated in advance there: " + e.getMessage());
       }
     }
     return Optional.empty();

@@ -60,6 +60,8 @@ class HostNeedsTest {
         "<disk type='network' device='cdrom'><source protocol='nbd' name='evil'/></disk>",
         "<serial type='file'><source path='evil'/></serial>",
         "<serial type='tcp'><source host='evil' service='22'/></serial>",
+        "<tpm><backend type='passthrough' version='evil'/></tpm>",
+        "<rng><backend model='egd' type='tcp'><source host='evil'/></backend></rng>",
         "<filesystem><source name='evil'/></filesystem>",
         "<hostdev type='pci'><source><address domain='evil'/></source></hostdev>",
         "<interface type='direct'><source dev='evil'/></interface>",
@@ -68,5 +70,27 @@ class HostNeedsTest {
       })
   void anythingThatReachesIntoTheHostIsShown(String piece) throws Exception {
     assertThat(resources(piece)).singleElement().asString().contains("evil");
+  }
+
+  @Test
+  void aCopyMayShareOnlyWhatItReads() throws Exception {
+    assertThat(resources("<disk type='file' device='cdrom'><source file='/iso'/></disk>"))
+        .allMatch(HostNeeds::isShareable);
+    assertThat(resources("<memory model='nvdimm'><source><path>/pmem</path></source></memory>"))
+        .singleElement()
+        .matches(one -> !HostNeeds.isShareable(one));
+  }
+
+  @Test
+  void aDefinitionThatRefersToANewFileIsNoticed() throws Exception {
+    String hostile =
+        "</devices><devices><disk><driver type='qcow2'/><source file='/new/sda.iso'/></disk>";
+
+    assertThat(
+            new HostNeeds(new Definition(USUAL.formatted(hostile)))
+                .mentions("/new/sda.iso"::equals))
+        .isTrue();
+    assertThat(new HostNeeds(new Definition(USUAL.formatted(""))).mentions("/new/sda.iso"::equals))
+        .isFalse();
   }
 }
