@@ -58,7 +58,7 @@ class MachineHostDiesTest {
   /** These hosts are containers, so libvirt cannot create cgroups and namespaces of its own. */
   private static final String[] HYPERVISOR = {
     "printf 'cgroup_controllers = []\\nnamespaces = []\\nremember_owner = 0\\n' >>/etc/libvirt/qemu.conf",
-    "systemctl restart libvirtd",
+    "systemctl restart libvirtd || { journalctl -u libvirtd -n 20; false; }",
     "ip link add br0 type bridge",
     "[ -e /dev/fuse ] || mknod -m 666 /dev/fuse c 10 229"
   };
@@ -95,10 +95,12 @@ class MachineHostDiesTest {
     Path script =
         Path.of(System.getProperty("backstay.root", ".."), "deployment/guest").toRealPath();
     hosts = RealHosts.with(scratch, PACKAGES, "h1", "h2", OPERATOR);
+    // At once, so that the restart cannot coincide with the exit of an idle libvirtd.
+    for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
     new Tools(System.getenv("PATH")).run(script.toString(), guest.toString(), "uefi");
     hosts.trainPackage();
     hosts.givePackage("h1", "h2", OPERATOR);
-    for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
+
     on(
         "h1",
         INSTALL,
