@@ -1,8 +1,8 @@
 package io.backstay.activity;
 
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Signed;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;

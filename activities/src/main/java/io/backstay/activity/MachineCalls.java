@@ -1,9 +1,9 @@
 package io.backstay.activity;
 
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Signed;
 import io.backstay.wire.MachineCommand;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import java.util.Optional;
 

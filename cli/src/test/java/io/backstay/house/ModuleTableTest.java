@@ -104,6 +104,7 @@ class ModuleTableTest {
               "javax.security.",
               "javax.xml.",
               "org.w3c.dom.",
+              "io.micrometer.",
               "org.xml.sax."),
           "cli",
           with(

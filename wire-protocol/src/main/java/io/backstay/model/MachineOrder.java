@@ -22,7 +22,7 @@ import java.util.Optional;
  * @param lost the VM's own host, if an operator declares it lost
  * @param without targets of disks to leave out
  * @param approved the host resources that the definition may use; see {@link
- *     io.backstay.wire.MachinePreview#hostResources}
+ *     MachinePreview#hostResources}
  * @param patience how long a rehearsal waits for the guest; empty for the default
  */
 @RecordBuilder

@@ -7,6 +7,8 @@ import io.backstay.model.Bytes;
 import io.backstay.model.CatalogMark;
 import io.backstay.model.Cut;
 import io.backstay.model.GivenCommand;
+import io.backstay.model.MachineFacts;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Names;
 import io.backstay.model.NodeList;
 import io.backstay.model.OpenRun;

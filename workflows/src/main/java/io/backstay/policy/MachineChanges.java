@@ -1,10 +1,10 @@
 package io.backstay.policy;
 
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
 import java.util.Collection;
 import java.util.LinkedHashMap;

@@ -1,15 +1,15 @@
 package io.backstay.workflow;
 
 import io.backstay.activity.RefusalFailure;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.MachinePlan;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.MachinePreview;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;

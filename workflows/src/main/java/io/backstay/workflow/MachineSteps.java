@@ -2,11 +2,11 @@ package io.backstay.workflow;
 
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Signed;
 import io.backstay.policy.MachinePlan;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.Workflow;

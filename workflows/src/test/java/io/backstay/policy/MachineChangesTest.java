@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.CatalogMark;
 import io.backstay.model.History;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -12,7 +13,6 @@ import io.backstay.model.VolumeKind;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;

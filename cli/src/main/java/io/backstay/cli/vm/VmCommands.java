@@ -5,7 +5,7 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.machine.MachineClient;
-import io.backstay.wire.MachineFacts;
+import io.backstay.model.MachineFacts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -1,6 +1,7 @@
 package io.backstay.client.machine;
 
 import io.backstay.client.connection.Connection;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.Refusal;
@@ -10,7 +11,6 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.util.Comparator;

@@ -2,6 +2,7 @@ package io.backstay.client.status;
 
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
@@ -11,7 +12,6 @@ import io.backstay.model.VmDisk;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.MachineDrill;
 import java.time.Instant;

@@ -1,7 +1,7 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.MachineFacts;
 import io.backstay.seam.CannotFreezeException;
-import io.backstay.wire.MachineFacts;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;

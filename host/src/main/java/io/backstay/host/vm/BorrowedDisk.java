@@ -1,6 +1,7 @@
 package io.backstay.host.vm;
 
 import io.backstay.model.Bytes;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
@@ -10,7 +11,6 @@ import io.backstay.nbd.Export.Extents;
 import io.backstay.seam.Time;
 import io.backstay.wire.BorrowCommand;
 import io.backstay.wire.Command;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;

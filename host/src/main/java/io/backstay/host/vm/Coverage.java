@@ -1,10 +1,10 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.VmDisk;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.ReportedProblem;
 import java.util.ArrayList;
 import java.util.Collection;

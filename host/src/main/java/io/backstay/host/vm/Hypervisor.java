@@ -2,6 +2,7 @@ package io.backstay.host.vm;
 
 import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
@@ -15,7 +16,6 @@ import io.backstay.server.GrantCheck;
 import io.backstay.storage.MachineHost;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MachineCommand;
-import io.backstay.wire.MachineFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.Servers;

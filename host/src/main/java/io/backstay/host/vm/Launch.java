@@ -1,15 +1,15 @@
 package io.backstay.host.vm;
 
 import io.backstay.device.SmallFile;
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.VmDisk;
 import io.backstay.nbd.NbdListener;
 import io.backstay.nbd.WriteCache;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.MachinePreview;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.URLEncoder;

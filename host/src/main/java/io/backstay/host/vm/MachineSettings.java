@@ -1,9 +1,9 @@
 package io.backstay.host.vm;
 
 import io.backstay.device.SmallFile;
+import io.backstay.model.MachineFacts;
 import io.backstay.seam.Guard;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.MachineFacts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

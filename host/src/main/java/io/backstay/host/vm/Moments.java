@@ -1,6 +1,7 @@
 package io.backstay.host.vm;
 
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -15,7 +16,6 @@ import io.backstay.seam.Time;
 import io.backstay.wire.BorrowCommand;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;

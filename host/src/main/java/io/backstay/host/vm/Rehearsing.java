@@ -1,6 +1,6 @@
 package io.backstay.host.vm;
 
-import io.backstay.wire.MachineFacts;
+import io.backstay.model.MachineFacts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

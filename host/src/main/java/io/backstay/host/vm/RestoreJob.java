@@ -1,10 +1,10 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Refusal;
 import io.backstay.model.Signed;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.MachinePreview;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

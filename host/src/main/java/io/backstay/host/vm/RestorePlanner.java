@@ -1,6 +1,8 @@
 package io.backstay.host.vm;
 
+import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -11,8 +13,6 @@ import io.backstay.model.Signed;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
-import io.backstay.wire.MachineFacts;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

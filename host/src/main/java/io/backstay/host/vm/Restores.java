@@ -2,6 +2,7 @@ package io.backstay.host.vm;
 
 import io.backstay.device.SmallFile;
 import io.backstay.model.MachineOrder;
+import io.backstay.model.MachinePreview;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -12,7 +13,6 @@ import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MachineCommand;
-import io.backstay.wire.MachinePreview;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;

@@ -2,10 +2,10 @@ package io.backstay.host.vm;
 
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
+import io.backstay.model.MachineFacts;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
-import io.backstay.wire.MachineFacts;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;

@@ -1,11 +1,11 @@
-package io.backstay.wire;
+package io.backstay.model;
 
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * What a storage server will do for a {@link io.backstay.model.MachineOrder}.
+ * What a storage server will do for a {@link MachineOrder}.
  *
  * @param vm the name of the restored VM
  * @param uuid its UUID

@@ -1,6 +1,5 @@
-package io.backstay.wire;
+package io.backstay.model;
 
-import io.backstay.model.VmDisk;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
