@@ -183,7 +183,7 @@ class RemoteFilesTest {
   void downloadsThroughTheGatewayAreExactAndLogged() throws Exception {
     JsonNode token = token("bob", "--may", "files");
     first.succeed("backup", "hash", "v");
-    assertThat(get(token, "files?path=/", "api-files").findValuesAsText("name"))
+    assertThat(get(token, "files?path=/", "api-files").path("entries").findValuesAsText("name"))
         .containsExactly("lost+found", "a.txt", "large");
     assertThat(get(token, "versions?path=/a.txt", "api-versions").findValuesAsText("sizeBytes"))
         .containsExactly("5");
