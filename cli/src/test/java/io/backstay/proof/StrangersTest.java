@@ -124,6 +124,7 @@ class StrangersTest {
    * Temporal's tasks would run as root.
    */
   @Test
+  @Execution(ExecutionMode.SAME_THREAD)
   void anotherUserOnThisHostCannotAccessTemporalRuleU1() throws Exception {
     Assumptions.assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     Path program = directory.resolve("temporal");

@@ -273,6 +273,18 @@ class ConsoleTest {
     assertThat(browser.texts("#rows [data-name=large] td")).contains("80 MiB");
   }
 
+  /** Rule W4. The overview lists each host that has not reported as unknown. */
+  @Test
+  @Order(2)
+  void theSupervisorsReportsReachTheGateways() {
+    LiveGroup.await(
+        "a report of the host",
+        () -> {
+          HttpResponse<Stream<String>> overview = get(nginx.numericUrl(), "/overview", scriptToken);
+          return overview.body().collect(Collectors.joining()).contains("\"unknown\":[]");
+        });
+  }
+
   /** Rule W8. */
   @Test
   @Order(3)

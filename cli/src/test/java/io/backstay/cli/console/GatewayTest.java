@@ -500,9 +500,20 @@ class GatewayTest {
   }
 
   private Reply report(String sender, Role role, String node, String directory) throws Exception {
+    // Fields that hold their defaults must survive the trip, too.
+    HostFacts.LocalProcess process =
+        new HostFacts.LocalProcess(
+            Optional.of(7L),
+            false,
+            false,
+            Optional.empty(),
+            Optional.empty(),
+            "a0.log",
+            Optional.empty(),
+            Optional.empty());
     HostFacts facts =
         new HostFacts(
-            Map.of(),
+            Map.of("a0", process),
             0,
             Map.of(),
             List.of(),

@@ -57,7 +57,7 @@ public record HostFacts(
   public record LocalProcess(
       Optional<Long> pid,
       boolean suspended,
-      @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean stuck,
+      boolean stuck,
       Optional<Instant> started,
       Optional<String> lastOutput,
       String log,
