@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Runs system programs on behalf of commands. */
@@ -129,7 +130,9 @@ public final class Tools {
       throw new IOException(
           "%s ended with %d: %s"
               .formatted(
-                  String.join(" ", command),
+                  command.stream()
+                      .map(word -> word.contains("\n") ? "SCRIPT" : word)
+                      .collect(Collectors.joining(" ")),
                   code,
                   (printed + System.lineSeparator() + Files.readString(errors)).strip()));
     } finally {

@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -204,6 +205,24 @@ class RunningDisksTest {
     assertThat(running.since(earlier)).isEmpty();
     machine.moment(read(freeze(0).device()), read(running.device()));
     running.committed();
+    freeze(0).committed();
+    machine.awaitWrites(20);
+  }
+
+  /** libvirt can lose track of a running QEMU. Starting over would then never end. */
+  @Test
+  void aBackupFailsIfADiskChangesWhileItsMachineIsOff() throws Exception {
+    machine.switchOff();
+    FrozenDisk first = freeze(0);
+    String file = machine.machine().disks().getFirst().source().orElseThrow();
+    Files.write(Path.of(file), new byte[512], StandardOpenOption.APPEND);
+
+    assertThatThrownBy(() -> freeze(0))
+        .isInstanceOf(CannotFreezeException.class)
+        .hasMessageContainingAll(file, "lists VM web as shut off");
+    first.abandoned();
+    machine.switchOn();
+    freeze(1).committed();
     freeze(0).committed();
     machine.awaitWrites(20);
   }

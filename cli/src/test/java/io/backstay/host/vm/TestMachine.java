@@ -157,9 +157,14 @@ final class TestMachine implements AutoCloseable {
   void killLibvirt() throws IOException, InterruptedException {
     daemon.destroyForcibly().waitFor();
     startLibvirt();
+    // libvirt 9.0 cannot read the status that it saves halfway through the start of a backup. It
+    // then lists the VM as shut off, although QEMU is running.
+    if (machine().isRunning()) return;
+    killQemu();
+    switchOn();
   }
 
-  private VirtualMachine machine() throws IOException, InterruptedException {
+  VirtualMachine machine() throws IOException, InterruptedException {
     return VirtualMachine.parse(virsh("dumpxml", "web"));
   }
 
@@ -169,10 +174,12 @@ final class TestMachine implements AutoCloseable {
   }
 
   void killQemu() throws IOException, InterruptedException {
-    for (ProcessIdentity qemu :
-        ProcessTable.ofThisMachine().withArguments(List.of(machine().uuid(), "-blockdev")))
+    List<String> arguments = List.of(machine().uuid(), "-blockdev");
+    for (ProcessIdentity qemu : ProcessTable.ofThisMachine().withArguments(arguments))
       ProcessHandle.of(qemu.pid()).ifPresent(ProcessHandle::destroyForcibly);
-    while (machine().isRunning()) Time.system().sleep(LOOK_EVERY);
+    while (machine().isRunning()
+        || !ProcessTable.ofThisMachine().withArguments(arguments).isEmpty())
+      Time.system().sleep(LOOK_EVERY);
   }
 
   /** From now on, the first disk is a new file layered on top of the previous one. */

@@ -154,14 +154,26 @@ final class StoppedDisks implements FrozenDisks {
     return UnixDomainSocketAddress.of(directory.resolve(target));
   }
 
+  /**
+   * @throws CannotFreezeException if a disk changed while the VM was off. Starting over would not
+   *     help: the writer may be a QEMU that libvirt lost track of when it crashed.
+   */
   @Override
   public void check() throws IOException {
+    // Look at the files first, so that the writes of a VM that is just starting are not blamed on
+    // another process.
+    List<String> written = new ArrayList<>();
+    for (Map.Entry<String, ChangeStamp> one : before.entrySet())
+      if (!files.changeStamp(one.getKey()).equals(one.getValue())) written.add(one.getKey());
     if (!libvirt.machine(machine.uuid()).equals(Optional.of(machine)))
       throw new IOException(
           "VM %s was started or changed in the meantime".formatted(machine.name()));
-    for (Map.Entry<String, ChangeStamp> one : before.entrySet())
-      if (!files.changeStamp(one.getKey()).equals(one.getValue()))
-        throw new IOException("%s was written meanwhile".formatted(one.getKey()));
+    if (!written.isEmpty())
+      throw new CannotFreezeException(
+          "%s changed during the backup, although libvirt lists VM %s as shut off"
+              .formatted(written.getFirst(), machine.name()),
+          "find the writer with 'fuser -v %s'. If it is the VM's own QEMU, libvirt has lost track of it: shut the guest down from the inside, then start it with virsh"
+              .formatted(written.getFirst()));
   }
 
   /** Another host may write to a network file system without this host noticing. */
