@@ -123,6 +123,11 @@ public record CatalogView(
     return servers.stream().filter(server -> server.name().equals(name)).findFirst();
   }
 
+  /** The name of a server's host. For a server that was removed, returns the server's own name. */
+  public String hostOf(String server) {
+    return server(server).map(ServerRecord::node).orElse(server);
+  }
+
   public List<ServerRecord> servers(Role role) {
     return servers.stream().filter(server -> server.role() == role).toList();
   }

@@ -222,19 +222,12 @@ record Remedies(Evidence evidence, Site site) {
           List.of(restore),
           "writes made since the storage server was rolled back",
           "to keep the volume's current data, run this instead: " + keepData());
-    Optional<String> since =
-        evidence
-            .at(from.server())
-            .flatMap(Lateness::upToDateAt)
-            .map(at -> "writes after " + at.truncatedTo(ChronoUnit.SECONDS));
     boolean mayHaveLog =
         record().kind() == VolumeKind.LOGGED && evidence.at(record().storage()).isPresent();
     return new Remedy(
         way,
         List.of(restore),
-        since
-            .map(lost -> mayHaveLog ? lost + ", unless they are still in the volume's log" : lost)
-            .orElse("data that is not in any archive"),
+        loss(from, mayHaveLog ? ", unless they are still in the volume's log" : ""),
         isLogGone()
             ? "%s still has the data, which may be newer than the archive's copy. To keep that data, run this instead: %s"
                 .formatted(record().storage(), keepData())
@@ -250,12 +243,20 @@ record Remedies(Evidence evidence, Site site) {
                     .formatted(vm)
                 : "to start the VM on another host: backstay vm restore %s --on NEW_HOST --lost LOST_HOST --start"
                     .formatted(vm));
-    return remedy.losing(
-        evidence
-            .at(from.server())
-            .flatMap(Lateness::upToDateAt)
-            .map(at -> "writes after " + at.truncatedTo(ChronoUnit.SECONDS))
-            .orElse("data that is not in any archive"));
+    return remedy.losing(loss(from, ""));
+  }
+
+  /**
+   * Describes what a restore from this copy loses.
+   *
+   * @param caveat appended if the time of the copy's newest data is known
+   */
+  private String loss(Copy from, String caveat) {
+    return evidence
+        .at(from.server())
+        .flatMap(Lateness::upToDateAt)
+        .map(at -> "writes after " + at.truncatedTo(ChronoUnit.SECONDS) + caveat)
+        .orElse("data that is not in any archive");
   }
 
   private boolean isLogGone() {

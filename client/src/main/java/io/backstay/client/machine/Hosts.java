@@ -112,7 +112,7 @@ record Hosts(CatalogView view, Map<String, Reply.Machines> heard, Map<String, St
   }
 
   String host(String server) {
-    return view.server(server).map(ServerRecord::node).orElse(server);
+    return view.hostOf(server);
   }
 
   /** Whether the VM's own host confirms that the VM is off, or is not there. */

@@ -7,7 +7,6 @@ import io.backstay.model.MachineVolumes;
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Plan;
@@ -52,26 +51,23 @@ record MachineProblems(
             Optional<MachineVolumes> volumes = Optional.ofNullable(known.get(machine.prefix()));
             if (volumes.filter(own -> own.storage().equals(storage)).isPresent())
               problems.addAll(of(storage, machine, volumes.get()));
-            else if (volumes.filter(own -> host(own.storage()).equals(host(storage))).isEmpty())
-              unprotected.add(machine);
+            else if (volumes
+                .filter(own -> view.hostOf(own.storage()).equals(view.hostOf(storage)))
+                .isEmpty()) unprotected.add(machine);
           }
           if (!unprotected.isEmpty()) problems.add(unprotected(storage, unprotected, known));
         });
     return problems;
   }
 
-  private String host(String server) {
-    return view.server(server).map(ServerRecord::node).orElse(server);
-  }
-
   private Problem silent(String storage, String trouble) {
     return new Problem(
         Problem.Kind.LIBVIRT_AWAY,
         Problem.Subject.server(storage),
-        "the VMs on %s cannot be listed or backed up: %s".formatted(host(storage), trouble),
+        "the VMs on %s cannot be listed or backed up: %s".formatted(view.hostOf(storage), trouble),
         Remedy.byHand(
             "check libvirt on %s: systemctl status libvirtd; virsh list --all"
-                .formatted(host(storage))));
+                .formatted(view.hostOf(storage))));
   }
 
   private Problem unprotected(
@@ -81,16 +77,17 @@ record MachineProblems(
             .map(machine ->
                 known.containsKey(machine.prefix())
                     ? "%s (a duplicate of the VM on %s; do not start both)"
-                        .formatted(machine.name(), host(known.get(machine.prefix()).storage()))
+                        .formatted(
+                            machine.name(), view.hostOf(known.get(machine.prefix()).storage()))
                     : machine.name())
             .toList();
     return new Problem(
         Problem.Kind.VM_UNPROTECTED,
         Problem.Subject.server(storage),
-        "these VMs on %s are not backed up: %s".formatted(host(storage), Names.some(names)),
+        "these VMs on %s are not backed up: %s".formatted(view.hostOf(storage), Names.some(names)),
         Remedy.byHand(
             "to back them up: backstay vm add --all --on %1$s --schedule 1d. To leave one out: backstay vm exclude %2$s --on %1$s"
-                .formatted(host(storage), machines.getFirst().name())));
+                .formatted(view.hostOf(storage), machines.getFirst().name())));
   }
 
   private List<Problem> of(String storage, MachineFacts machine, MachineVolumes volumes) {
@@ -169,7 +166,7 @@ record MachineProblems(
                     last.screenshot()
                         .map(file ->
                             "; its screen is in %s:%s"
-                                .formatted(host(subject.server().orElseThrow()), file))
+                                .formatted(view.hostOf(subject.server().orElseThrow()), file))
                         .orElse("")))
         .or(() -> overdue(subject.volume().orElseThrow(), machine))
         .map(found ->

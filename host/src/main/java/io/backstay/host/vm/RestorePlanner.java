@@ -31,7 +31,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -140,18 +139,17 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
    */
   private List<String> requireOffElsewhere(CatalogView view, MachineVolumes volumes)
       throws RefusedException, InterruptedException {
-    Function<String, String> host =
-        server -> view.server(server).map(ServerRecord::node).orElse(server);
-    String home = host.apply(volumes.storage());
+    String home = view.hostOf(volumes.storage());
+    String here = view.hostOf(order.storage());
     boolean needsConfirmation =
-        !home.equals(host.apply(order.storage()))
+        !home.equals(here)
             && order
                 .lost()
                 .filter(lost -> lost.equals(home) || view.server(volumes.storage()).isEmpty())
                 .isEmpty();
     List<String> others =
         view.servers(Role.STORAGE).stream()
-            .filter(server -> !server.node().equals(host.apply(order.storage())))
+            .filter(server -> !server.node().equals(here))
             .map(ServerRecord::name)
             .toList();
     Map<String, Reply.Machines> heard =
@@ -169,7 +167,7 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     for (Map.Entry<String, Reply.Machines> one : heard.entrySet()) {
       Optional<MachineFacts> twin = one.getValue().find(volumes.uuid());
       if (twin.isEmpty()) continue;
-      String there = host.apply(one.getKey());
+      String there = view.hostOf(one.getKey());
       if (twin.get().running())
         throw new RefusedException(
             Refusal.of(RefusalCode.IN_USE, "the virtual machine is still running on " + there)
