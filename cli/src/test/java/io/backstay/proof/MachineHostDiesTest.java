@@ -95,7 +95,8 @@ class MachineHostDiesTest {
     Path script =
         Path.of(System.getProperty("backstay.root", ".."), "deployment/guest").toRealPath();
     hosts = RealHosts.with(scratch, PACKAGES, "h1", "h2", OPERATOR);
-    // At once, so that the restart cannot coincide with the exit of an idle libvirtd.
+    // Restart libvirtd right after the boot. Later, it may be exiting because it is idle, and a
+    // restart at that moment can fail.
     for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
     new Tools(System.getenv("PATH")).run(script.toString(), guest.toString(), "uefi");
     hosts.trainPackage();

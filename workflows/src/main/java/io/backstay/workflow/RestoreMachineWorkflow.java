@@ -33,7 +33,10 @@ public final class RestoreMachineWorkflow extends StepwiseRun implements Restore
   private static final int MOVE_TRIES = 6;
   private static final Duration MOVE_AGAIN_AFTER = Duration.ofSeconds(10);
 
-  /** Runs that may wait for the VM's former host, and are harmless to interrupt. */
+  /**
+   * Kinds of run that are terminated when a VM moves to another host. They could otherwise wait for
+   * the old host indefinitely, and ending them loses no data.
+   */
   private static final Set<OperationKind> OBSOLETE =
       Set.of(
           OperationKind.FULL_BACKUP,

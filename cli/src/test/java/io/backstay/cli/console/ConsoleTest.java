@@ -273,7 +273,7 @@ class ConsoleTest {
     assertThat(browser.texts("#rows [data-name=large] td")).contains("80 MiB");
   }
 
-  /** Rule W4. The overview lists each host that has not reported as unknown. */
+  /** Until a host's status report arrives, the overview lists the host as unknown (rule W4). */
   @Test
   @Order(2)
   void theSupervisorsReportsReachTheGateways() {

@@ -500,7 +500,7 @@ class GatewayTest {
   }
 
   private Reply report(String sender, Role role, String node, String directory) throws Exception {
-    // Fields that hold their defaults must survive the trip, too.
+    // The gateway must be able to decode a report in which boolean fields are false.
     HostFacts.LocalProcess process =
         new HostFacts.LocalProcess(
             Optional.of(7L),

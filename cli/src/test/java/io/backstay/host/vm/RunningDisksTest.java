@@ -209,7 +209,9 @@ class RunningDisksTest {
     machine.awaitWrites(20);
   }
 
-  /** libvirt can lose track of a running QEMU. Starting over would then never end. */
+  /**
+   * If libvirt wrongly lists a running VM as off, a backup must fail instead of retrying forever.
+   */
   @Test
   void aBackupFailsIfADiskChangesWhileItsMachineIsOff() throws Exception {
     machine.switchOff();

@@ -157,8 +157,8 @@ final class TestMachine implements AutoCloseable {
   void killLibvirt() throws IOException, InterruptedException {
     daemon.destroyForcibly().waitFor();
     startLibvirt();
-    // libvirt 9.0 cannot read the status that it saves halfway through the start of a backup. It
-    // then lists the VM as shut off, although QEMU is running.
+    // If libvirt 9.0 is killed while it starts a backup, it leaves a status file that it cannot
+    // parse. After its restart, it lists the VM as shut off, although QEMU is still running.
     if (machine().isRunning()) return;
     killQemu();
     switchOn();

@@ -42,7 +42,8 @@ record MachineProblems(
     List<Problem> problems = new ArrayList<>();
     new TreeMap<>(heard)
         .forEach((storage, listed) -> {
-          // Any host may have virsh without being a hypervisor.
+          // Report libvirt errors only for hosts with backed-up VMs. Others may just have virsh
+          // installed.
           if (known.values().stream().anyMatch(one -> one.storage().equals(storage)))
             listed.trouble().ifPresent(trouble -> problems.add(silent(storage, trouble)));
           List<MachineFacts> unprotected = new ArrayList<>();

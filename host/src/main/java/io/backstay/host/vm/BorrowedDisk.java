@@ -77,7 +77,9 @@ final class BorrowedDisk implements Export {
     return all.array();
   }
 
-  /** The amount of data in the point, as far as it can be counted until the deadline. */
+  /**
+   * Counts the allocated bytes of the disk. Stops at the deadline, so the result may be too low.
+   */
   long dataBytes(long deadlineNanos) throws RefusedException, IOException, InterruptedException {
     long data = 0;
     for (long at = 0; at < disk.sizeBytes() && time.nanos() - deadlineNanos <= 0; ) {

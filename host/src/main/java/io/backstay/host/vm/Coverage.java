@@ -81,7 +81,8 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
       VirtualMachine machine, Optional<MachineVolumes> volumes) {
     return settings
         .choice(machine.uuid())
-        // An exclusion is not inherited: the new VM may have nothing but its name in common.
+        // A VM that replaces another of the same name is backed up if the old one was. If the old
+        // one was excluded, that choice is ignored, because the two VMs may be unrelated.
         .or(() ->
             volumes
                 .flatMap(one -> settings.choice(one.uuid()))

@@ -99,7 +99,8 @@ record Definition(String xml) {
       for (String device : List.of("interface", "vsock", "redirdev", "smartcard", "shmem"))
         for (Element element : VirtualMachine.elements(domain, device))
           element.getParentNode().removeChild(element);
-      // QEMU arguments, persistent memory and a real TPM would be shared with the original.
+      // Remove what the copy must not share with the original VM: QEMU arguments, security labels,
+      // persistent memory and a hardware TPM.
       for (Element element : VirtualMachine.elements(domain, "*"))
         if (element.getTagName().startsWith("qemu:")
             || element.getTagName().equals("seclabel")

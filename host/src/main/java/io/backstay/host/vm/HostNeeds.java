@@ -68,7 +68,7 @@ final class HostNeeds {
   }
 
   /**
-   * Whether a second VM may use one of the original's {@link #resources}, because it only reads it.
+   * Whether this entry of {@link #resources} is only read, so that a VM and its copy can share it.
    */
   static boolean isShareable(String resource) {
     return Stream.of(
@@ -189,8 +189,8 @@ final class HostNeeds {
   }
 
   /**
-   * In a container, /sys may show another network namespace. Java omits interfaces without
-   * addresses.
+   * Reads /proc, because /sys may show another network namespace in a container, and Java's own
+   * list omits interfaces that have no address.
    */
   private static boolean hasInterface(String name) throws IOException {
     return Files.readAllLines(Path.of("/proc/self/net/dev")).stream()

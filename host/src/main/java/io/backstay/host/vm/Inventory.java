@@ -108,8 +108,9 @@ final class Inventory {
   }
 
   /**
-   * A listing that began after this call, and also has the sizes of running VMs' disks if their
-   * QEMUs respond. Callers share one, because the policies of all VMs may be due at once.
+   * Lists the VMs as they are now, with the disk sizes of running VMs whose QEMU responds. Callers
+   * that are waiting at the same time share one listing, because the backups of all VMs may be due
+   * at once.
    */
   List<Seen> fresh() throws IOException {
     long asked = time.nanos();

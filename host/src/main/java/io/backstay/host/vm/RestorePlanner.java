@@ -50,12 +50,15 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
 
   private static final Duration CONFIRMATION_MAX = Duration.ofSeconds(8);
 
-  /** Hosts that need not confirm anything are asked only briefly, because they may be down. */
+  /**
+   * Timeout for asking other hosts whether the VM runs there, if the restore may proceed without
+   * their answers.
+   */
   private static final Duration OBJECTION_MAX = Duration.ofSeconds(3);
 
   private static final Duration MEASURING_MAX = Duration.ofSeconds(2);
 
-  /** The part of the free space that a restore leaves for the host's other guests. */
+  /** A restore leaves 1/20 of the free space for the host's other guests. */
   private static final int RESERVE_PART = 20;
 
   record Planned(RestoreJob job, Bundle bundle) {}
@@ -87,8 +90,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     HostNeeds needs = new HostNeeds(job.definition(moment.bundle(), present, warnings::add));
     requireAvailable(needs);
     resources.addAll(needs.resources(path -> isOurs(job, moment.bundle(), path)));
-    // What the VM has on this host now, an administrator of this host has given it. A second VM
-    // gets only what it can share safely.
+    // Host resources that the VM already uses here need no approval, because a local administrator
+    // assigned them. For a copy of the VM, this applies only to resources that both can share.
     if (original.isPresent())
       new HostNeeds(original.get())
           .resources(_ -> false).stream()
@@ -331,8 +334,9 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
   }
 
   /**
-   * The new files need no approval, so the backup must not refer to them by itself. Otherwise, it
-   * could declare its CD image to be a qcow2 file, with any file of the host as the backing file.
+   * Refuses a backed-up definition that already names one of the files that the restore creates.
+   * Those files need no approval, so a forged definition could declare its CD image to be a qcow2
+   * file, with any file of the host as the backing file.
    */
   private static void requireUnrelated(RestoreJob job, Bundle bundle)
       throws RefusedException, IOException {
@@ -344,7 +348,10 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
             .next("choose another name with --as, or another directory with --to"));
   }
 
-  /** A full file system would pause the other guests on it. Holes take no space. */
+  /**
+   * Refuses a restore whose data does not fit, because QEMU pauses guests when their file system is
+   * full. The new disks are sparse, so only their allocated data is counted.
+   */
   private void requireRoom(RestoreJob job, List<String> warnings)
       throws RefusedException, IOException, InterruptedException {
     String directory = job.files().directory();

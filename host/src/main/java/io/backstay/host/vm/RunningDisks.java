@@ -172,7 +172,10 @@ final class RunningDisks implements FrozenDisks {
     if (danger.isPresent()) throw danger.get();
   }
 
-  /** Why this version of QEMU must not back up a disk with an iothread; empty if it may. */
+  /**
+   * Old versions of QEMU crash during the backup of a disk that uses an iothread. Returns the error
+   * to report for such a disk, or empty if this version is safe.
+   */
   static Optional<CannotFreezeException> danger(VirtualMachine machine, int version) {
     if (version >= IO_THREADS_SINCE) return Optional.empty();
     return Optional.of(

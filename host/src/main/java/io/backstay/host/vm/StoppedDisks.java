@@ -160,8 +160,8 @@ final class StoppedDisks implements FrozenDisks {
    */
   @Override
   public void check() throws IOException {
-    // Look at the files first, so that the writes of a VM that is just starting are not blamed on
-    // another process.
+    // Check the files before asking libvirt. In the other order, the VM could start between the two
+    // checks, and its writes would look like those of another process.
     List<String> written = new ArrayList<>();
     for (Map.Entry<String, ChangeStamp> one : before.entrySet())
       if (!files.changeStamp(one.getKey()).equals(one.getValue())) written.add(one.getKey());
