@@ -14,6 +14,7 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
   console      the first screen with --volumes in Chromium, also while an archive hangs; memory with 50 viewers
   pool         an archive with a 4+2 pool beside a plain one: backup, restore, rebuild, apply and scrub
+  bucket       upload to SeaweedFS and restore from it, beside restic; space and changes
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   age          --volumes (1) with a generated history of --points (a week), with 96 MiB of heap
   age-pool     the same history in a 4+2 pool: space, inodes, start, memory, rebuild and retention
@@ -414,6 +415,13 @@ run_bench() {
       # shellcheck source=deployment/bench-pool.sh
       source "$root/deployment/bench-pool.sh"
       pool
+      ;;
+    bucket)
+      # shellcheck source=deployment/bench-pool.sh
+      source "$root/deployment/bench-pool.sh"
+      # shellcheck source=deployment/bench-bucket.sh
+      source "$root/deployment/bench-bucket.sh"
+      bucket
       ;;
     age | age-pool | age-real)
       # shellcheck source=deployment/bench-pool.sh

@@ -42,6 +42,15 @@ require_temporal() {
   fi
 }
 
+require_object_stores() {
+  local directory
+  if directory=$("$root/deployment/object-stores.sh"); then
+    export BACKSTAY_OBJECT_STORES=$directory
+  else
+    say "!!! NO OBJECT STORES (see above); the tests against SeaweedFS and Garage are SKIPPED"
+  fi
+}
+
 # Prints the reports that are newer than file $1.
 reports_since() {
   find "$root" -maxdepth 4 -path '*/target/surefire-reports/TEST-*.xml' -newer "$1" -exec cat {} + 2>/dev/null
@@ -141,6 +150,7 @@ run_tests() {
   require_app ""
   require_tools
   require_temporal
+  require_object_stores
   java_major "$java_home"
   prepare_maven
   export BACKSTAY_NO_BUILD=1 # tests that start ./backstay run what is built now

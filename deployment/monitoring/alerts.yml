@@ -62,6 +62,14 @@ groups:
           summary: 'The schedule {{ $labels.schedule }} is {{ $value | humanizeDuration }} late for {{ $labels.volume }}'
           description: 'Run: backstay schedule list'
 
+      - alert: BackstayBucketFailing
+        expr: backstay_bucket_failing == 1 or backstay_bucket_damaged_points > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.server }} cannot use the bucket {{ $labels.bucket }}, or has found damage in it'
+          description: 'Run: backstay doctor'
+
       - alert: BackstayScrubOverdue
         expr: max by (group, server) (backstay_scrub_age_seconds) > 14 * 86400
         for: 1h

@@ -1,6 +1,7 @@
 // Hosts with their places, catalog nodes, servers, certificates and disks (rule W9).
 
 import { now } from './api.js';
+import { bucketsCard } from './bucket.js';
 import { el, joined } from './dom.js';
 import { firstFindings } from './findings.js';
 import { capital, count, minute, names } from './format.js';
@@ -43,6 +44,7 @@ export function Hosts() {
     firstFindings(ofServers, FINDINGS_MAX),
     catalog && catalogCard(catalog),
     servers.filter(server => server.pool).map(poolCard),
+    bucketsCard(),
     card(
       'hosts',
       'Hosts',

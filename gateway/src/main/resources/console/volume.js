@@ -3,6 +3,7 @@
 import { h } from '/vendor/preact.js';
 import { useActions } from './actions.js';
 import { may, now, useAnswer, volumePath } from './api.js';
+import { inBuckets } from './bucket.js';
 import { el, joined } from './dom.js';
 import { refusal } from './download.js';
 import { firstFindings } from './findings.js';
@@ -86,6 +87,7 @@ function OneVolume({ row, name, parameters }) {
         : [
             el('div.split', h(Timeline, { volume, chosen }), h(Restore, { row, volume, chosen })),
             hops(volume),
+            inBuckets(name),
           ],
   ];
 }

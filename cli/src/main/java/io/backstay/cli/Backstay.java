@@ -12,6 +12,7 @@ import io.backstay.cli.administration.TemporalCommand;
 import io.backstay.cli.administration.UndeleteCommand;
 import io.backstay.cli.administration.UpCommand;
 import io.backstay.cli.administration.VolumeCommands;
+import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.TypedCommand;
@@ -119,7 +120,7 @@ public final class Backstay implements Callable<Integer> {
   private static final String COMMANDS =
       "up down host catalog join* operator status* console* check* doctor* log* recover* repair* volume* undelete*+ vm* backup+ snapshot+"
           + " point* restore+ file* export* verify+ heal disk* object* apply*+ replicate synchronize primary"
-          + " target retain merge*+ kick* notify kit schedule policy run+ temporal inspect convert"
+          + " target retain merge*+ kick* notify kit bucket schedule policy run+ temporal inspect convert"
           + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";
 
   private static final List<String> WORDS = List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
@@ -276,6 +277,7 @@ public final class Backstay implements Callable<Integer> {
       case "kick" -> new KickCommand().in(shell);
       case "notify" -> NotifyCommands.of(shell);
       case "kit" -> KitCommands.of(shell);
+      case "bucket" -> BucketCommands.of(shell);
       case "schedule" -> ScheduleCommands.of(shell);
       case "policy" -> PolicyCommands.of(shell);
       case "run" -> RunCommands.of(shell);

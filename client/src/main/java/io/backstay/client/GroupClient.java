@@ -12,6 +12,7 @@ import io.backstay.client.schedule.RetentionClient;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.server.ServerClient;
+import io.backstay.client.status.BucketClient;
 import io.backstay.client.status.CatalogClient;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.StatusClient;
@@ -100,5 +101,10 @@ public record GroupClient(Connection connection, HostProbe probe) {
   /** The nodes of the catalog. */
   public CatalogClient catalog() {
     return new CatalogClient(connection);
+  }
+
+  /** The copies in S3 buckets and directories. */
+  public BucketClient buckets() {
+    return new BucketClient(connection.servers(), connection.time());
   }
 }

@@ -5,6 +5,8 @@ import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.VolumeRecords;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.client.status.HostFacts;
+import io.backstay.host.bucket.BucketFiles;
+import io.backstay.host.bucket.BucketSetup;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.connection.LostServers;
 import io.backstay.host.failure.SimulatedFailures;
@@ -382,5 +384,29 @@ public final class LocalGroup implements Closeable {
       }
     }
     return "its owner";
+  }
+
+  /** Adds, changes and removes buckets. Only the first host can do that. */
+  public BucketSetup buckets() throws RefusedException, IOException {
+    GroupFile file = running();
+    if (file.isOfFirstHost() && Files.isDirectory(layout.authority()))
+      return new BucketSetup(layout, connection().servers(file), time);
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.WRONG_STATE,
+                "a bucket's key belongs in the recovery kit, which only the first host can write")
+            .next("run this command on " + file.catalog().host()));
+  }
+
+  /**
+   * Sends the archives the settings of their buckets now. The supervisor would do so within an
+   * hour.
+   *
+   * @return false if this host has no such settings
+   */
+  public boolean shareBuckets() throws RefusedException, IOException, InterruptedException {
+    if (!new BucketFiles(layout).exist() || isStopped(read())) return false;
+    new BucketSetup(layout, connection().servers(read()), time).share();
+    return true;
   }
 }

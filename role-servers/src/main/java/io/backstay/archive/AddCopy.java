@@ -1,5 +1,6 @@
 package io.backstay.archive;
 
+import io.backstay.archive.bucket.Buckets;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.repair.MetadataRebuild;
 import io.backstay.archive.retention.DeletedVolumes;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
  * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted (rule
  * U13). If its metadata was lost, its existing images are reused.
  */
-record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes deleted)
+record AddCopy(
+    RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes deleted, Buckets buckets)
     implements Task<ArchiveVolume, Work.AddVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(AddCopy.class);
 
@@ -53,6 +55,9 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
     if (store.get(operation.volume()).state() == ArchiveVolume.State.CLEAR)
       deleted.bringBack(add.record(), record);
     Optional<ArchiveVolume> found = foundAgain(store.get(operation.volume()), add.record(), record);
+    // A bucket may still have points that this archive has lost, and their gids must not be issued
+    // again. Each of them is below the epoch, because each backup took an epoch of its own.
+    long firstGid = buckets.isEmpty() ? 0 : operation.entry().epoch() - 1;
     return new Conclusion<>(
         new WorkResult.VolumeAdded(record.sizeBytes()),
         before ->
@@ -60,7 +65,7 @@ record AddCopy(RoleParts parts, VolumeStore<ArchiveVolume> store, DeletedVolumes
                 ? before
                 : found
                     .map(again -> again.with(before.ledger()))
-                    .orElseGet(() -> before.ready(add.record(), record)));
+                    .orElseGet(() -> before.ready(add.record(), record).issuingFrom(firstGid)));
   }
 
   /** Finds the files of a volume that lost its metadata (rule X9). A new volume has none. */

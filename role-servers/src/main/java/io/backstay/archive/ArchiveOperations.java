@@ -1,5 +1,7 @@
 package io.backstay.archive;
 
+import io.backstay.archive.bucket.BucketTasks;
+import io.backstay.archive.bucket.Buckets;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.intake.Intakes;
 import io.backstay.archive.points.ArchiveParts;
@@ -19,6 +21,7 @@ import io.backstay.archive.retention.RemovalCheck;
 import io.backstay.archive.retention.RetainWork;
 import io.backstay.archive.retention.SetRetentionWork;
 import io.backstay.archive.scrub.Scrubber;
+import io.backstay.model.BucketWork;
 import io.backstay.model.Heal;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
@@ -67,6 +70,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
   private final ReplicateWork replications;
   private final SetRetentionWork policies;
   private final RetainWork retentions;
+  private final BucketTasks bucketTasks;
   private final Locks locks;
   private final EarlierVolumes earlier;
 
@@ -79,14 +83,15 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
       PointImages points,
       EarlierVolumes earlier,
       DeletedVolumes deleted,
-      Scrubber scrubber) {
+      Scrubber scrubber,
+      Buckets buckets) {
     this.scrubber = scrubber;
     this.earlier = earlier;
     this.parts = parts;
     this.store = store;
     this.intakes = intakes;
     RemovalCheck admission = new RemovalCheck(parts);
-    this.adds = new AddCopy(parts, store, deleted);
+    this.adds = new AddCopy(parts, store, deleted, buckets);
     this.resizes =
         new UpdateCopy<>(parts, record -> new WorkResult.VolumeResized(record.sizeBytes()));
     this.sets = new UpdateCopy<>(parts, record -> new WorkResult.VolumeSet(record.version()));
@@ -118,6 +123,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
     this.proofs = new SourceProofWork(parts, store, histories, points);
     this.healings = new HealWork(parts, store, histories, points, scrubber);
     ArchiveParts at = new ArchiveParts(parts, store, histories, points);
+    this.bucketTasks = new BucketTasks(at, buckets, intakes);
     this.applies = new ApplyWork(at, admission);
     this.merges = new MergeWork(at, admission);
     this.policies = new SetRetentionWork(parts.time(), admission);
@@ -148,6 +154,7 @@ public final class ArchiveOperations implements OperationRole<ArchiveVolume> {
       case Work.SetRetention set -> new Assigned<>(policies, set);
       case Work.Retain retain -> new Assigned<>(retentions, retain);
       case Work.Replicate replicate -> new Assigned<>(replications, replicate);
+      case BucketWork inBucket -> new Assigned<>(bucketTasks, inBucket);
     };
   }
 

@@ -1,5 +1,7 @@
 package io.backstay.archive;
 
+import io.backstay.archive.bucket.BucketMeters;
+import io.backstay.archive.bucket.Buckets;
 import io.backstay.archive.export.BorrowedPoints;
 import io.backstay.archive.export.OpenExports;
 import io.backstay.archive.files.FileService;
@@ -38,6 +40,7 @@ import io.backstay.target.Targets;
 import io.backstay.volume.Operations;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.BorrowCommand;
+import io.backstay.wire.BucketCommand;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
@@ -76,6 +79,7 @@ public final class ArchiveService implements RoleService {
   private final EarlierVolumes earlier;
   private final DeletionInTime deletion;
   private final Scrubber scrubber;
+  private final Buckets buckets;
   private final DiffIntake diffs;
   private final PointImages points;
   private final PointAnswers answers;
@@ -125,9 +129,10 @@ public final class ArchiveService implements RoleService {
     this.answers = new PointAnswers(parts, store, histories, points);
     DeletedVolumes deleted = new DeletedVolumes(parts, store, histories, points);
     this.scrubber = new Scrubber(new ArchiveParts(parts, store, histories, points));
+    this.buckets = new Buckets(new ArchiveParts(parts, store, histories, points));
     this.role =
         new ArchiveOperations(
-            parts, store, intakes, targets, histories, points, earlier, deleted, scrubber);
+            parts, store, intakes, targets, histories, points, earlier, deleted, scrubber, buckets);
     this.operations = new Operations<>(parts, store, role, new DestroyCheck(parts.servers()));
     this.deletion = new DeletionInTime(parts, store, deleted, operations);
     this.borrowed = new BorrowedPoints(new LentPoints(parts, store, points), parts.time());
@@ -176,6 +181,7 @@ public final class ArchiveService implements RoleService {
     if (files.isPresent()) files.get().start();
     borrowed.start();
     scrubber.start(pool);
+    buckets.start();
     operations.resume();
     earlier.start();
     deletion.start();
@@ -209,10 +215,12 @@ public final class ArchiveService implements RoleService {
             .baseUnit("seconds")
             .register(registry);
     Runnable scrubs = scrubber.measure(registry);
+    BucketMeters ofBuckets = new BucketMeters(buckets, registry);
     operations.measure(
         registry,
         () -> {
           scrubs.run();
+          ofBuckets.refresh();
           proven.register(provenAges(), true);
           points.register(rows(point -> point.time().getEpochSecond()), true);
           // Computed on each request, because ages keep growing between refreshes.
@@ -274,6 +282,7 @@ public final class ArchiveService implements RoleService {
     if (exports.isPresent()) exports.get().stop();
     operations.stop();
     scrubber.stop();
+    buckets.stop();
     for (ArchiveVolume volume : store.all()) intakes.displace(volume.volume());
     histories.stop();
   }
@@ -313,7 +322,9 @@ public final class ArchiveService implements RoleService {
               store.all().stream()
                   .filter(one -> list.includes(one.volume()))
                   .map(this::facts)
-                  .toList());
+                  .toList(),
+              buckets.facts(list::includes));
+      case BucketCommand aboutBucket -> buckets.answer(aboutBucket);
       case Command.ListPoints list -> answers.list(list);
       case BorrowCommand borrow -> lend(peer, borrow);
       case Command.SumUpPoints sum -> answers.sumUp(sum);

@@ -62,24 +62,14 @@ record PointAnswers(
     ArchiveVolume volume = known(list.volume());
     points.look(list.volume());
     RestorablePoints restorables = points.of(volume);
-    int max = Command.ListPoints.POINTS_MAX;
-    List<Point> found;
-    boolean more = false;
-    if (list.around().isPresent()) {
-      found = restorables.around(list.around().get(), max);
-    } else {
-      List<Point> all = restorables.between(list.fromGid(), list.toGid());
-      boolean isBackwards = list.newest() > 0;
-      int wanted = isBackwards ? Math.min(list.newest(), max) : max;
-      found =
-          (isBackwards ? all.reversed() : all)
-              .stream().filter(list::accepts).limit(wanted + 1L).toList();
-      more = found.size() > wanted;
-      if (more) found = found.subList(0, wanted);
-      if (isBackwards) found = found.reversed();
-    }
-    List<Point> shown = new Locks(parts, points).shown(volume, found);
-    return new Reply.Points(shown, more, Optional.of(restorables.points().size()));
+    int count = restorables.points().size();
+    Reply.Points page =
+        list.around().isPresent()
+            ? new Reply.Points(
+                restorables.around(list.around().get(), Command.ListPoints.POINTS_MAX), false)
+            : list.page(restorables.between(list.fromGid(), list.toGid()), count);
+    return new Reply.Points(
+        new Locks(parts, points).shown(volume, page.points()), page.more(), Optional.of(count));
   }
 
   Reply.SummedUp sumUp(Command.SumUpPoints sum) throws RefusedException, IOException {

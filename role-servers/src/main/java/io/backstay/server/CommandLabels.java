@@ -69,6 +69,7 @@ final class CommandLabels implements AutoCloseable {
           Command.ForBorrowers _,
           Command.ForCommonSnapshot _,
           Command.ForPool _,
+          Command.ForBuckets _,
           Command.ReadCatalog _,
           Command.EndRun _,
           Command.LeaveCancel _,

@@ -6,6 +6,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.Shipping;
+import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
 import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
@@ -128,6 +129,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           HashRanges _,
           Command.Kick _,
           PoolCommand.RepairPool _,
+          BucketCommand.CheckBucket _,
+          BucketCommand.PlanBucketRetention _,
           Command.PlanRetention _,
           Command.PlanRemoval _,
           Command.Reserve _,
@@ -166,6 +169,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.AcceptLoss _,
           Command.KeepSnapshot _,
           Command.UndeletePoint _,
+          BucketCommand.ProbeBucket _,
+          BucketCommand.UseBuckets _,
           PoolCommand.InitDisk _,
           PoolCommand.ListObjects _,
           Command.OpenExport _,
@@ -188,6 +193,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
 
       // also allowed for other servers of the same volume
       case Command.ListPoints _ -> VIEWERS;
+      // Each listing costs money at the store, so servers may not ask for it.
+      case BucketCommand.ListBucketPoints _ -> RUNS;
       // A proxy takes a hold on the point where another archive will resume (rule R4). An archive
       // takes a hold on the point it uses to heal its own data.
       case Command.TakeHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.PROXY, Role.ARCHIVE);

@@ -57,7 +57,7 @@ final class KnownCatalog {
   private Instant copied = Instant.MIN;
 
   /** The records behind {@link #newest}, and their lazily computed hash. Guarded by the lock. */
-  private Optional<Reply.CatalogRecords> held = Optional.empty();
+  private volatile Optional<Reply.CatalogRecords> held = Optional.empty();
 
   private Optional<String> hashOfVolumes = Optional.empty();
 
@@ -116,6 +116,10 @@ final class KnownCatalog {
 
   Membership membership() {
     return newest.map(CatalogView::membership).orElse(Membership.UNKNOWN);
+  }
+
+  Optional<CatalogCopy> copy() {
+    return held.flatMap(records -> newest.map(view -> new CatalogCopy(view.confirmed(), records)));
   }
 
   /** Whether the last {@link #read} had to fall back on the local copy. */

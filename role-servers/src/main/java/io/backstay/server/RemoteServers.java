@@ -213,6 +213,11 @@ public final class RemoteServers implements Servers, AutoCloseable {
     return catalog.read();
   }
 
+  /** This server's copy of the catalog, without asking the catalog. */
+  public Optional<CatalogCopy> copy() {
+    return catalog.copy();
+  }
+
   /** Closes the idle connections. Connections in use are closed after their reply. */
   @Override
   public void close() {

@@ -52,11 +52,22 @@ public final class ImageCopy {
   static void passOrClose(Range.Chunk data, Transfer transfer, Pace pace)
       throws RefusedException, InterruptedException {
     try {
-      transfer.checkpoint();
-      pace.await(data.payload().sizeBytes(), () -> isStopped(transfer));
+      await(pace, data.payload().sizeBytes(), transfer);
     } catch (RefusedException | InterruptedException e) {
       data.payload().close();
       throw e;
+    }
+  }
+
+  /**
+   * Waits until the rate limit allows these bytes, or the transfer is stopped. Threads that share
+   * the limit take turns.
+   */
+  public static void await(Pace pace, long bytes, Transfer transfer)
+      throws RefusedException, InterruptedException {
+    transfer.checkpoint();
+    synchronized (pace) {
+      pace.await(bytes, () -> isStopped(transfer));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.backstay.volume;
 
+import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Work;
@@ -111,6 +112,7 @@ public record Ledger(
   }
 
   private static boolean isProof(LedgerEntry entry) {
+    if (entry.work() instanceof BucketWork) return false;
     WorkResult result = entry.result().orElse(null);
     return result instanceof WorkResult.Verified
         || result instanceof WorkResult.SourceVerified verified && verified.proven();

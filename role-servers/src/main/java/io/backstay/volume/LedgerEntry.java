@@ -131,7 +131,7 @@ public record LedgerEntry(
   /** Whether each attempt counts bytes from zero, even though it does only the remaining work. */
   boolean countsFromZero() {
     return switch (work.kind()) {
-      case MERGE, RETAIN, REPLICATE -> true;
+      case MERGE, RETAIN, REPLICATE, BUCKET -> true;
       default -> false;
     };
   }

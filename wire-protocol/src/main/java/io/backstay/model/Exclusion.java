@@ -26,7 +26,8 @@ public final class Exclusion {
           FOR_EACH_VOLUME,
           DRAIN,
           RECOVER,
-          POOL);
+          POOL,
+          BUCKET);
 
   private static final Map<OperationKind, Set<OperationKind>> BESIDE =
       new EnumMap<>(OperationKind.class);
@@ -47,7 +48,10 @@ public final class Exclusion {
     allow(HEAL, RESTORE, VERIFY, FULL_BACKUP, HASH_BACKUP, RESIZE, SET_VOLUME);
     // Replication reads held points, like a restore. The other archive protects its own data.
     for (OperationKind kind : OperationKind.values())
-      if (kind != CLEAR_VOLUME && kind != ADD_VOLUME) allow(REPLICATE, kind);
+      if (kind != CLEAR_VOLUME && kind != ADD_VOLUME) {
+        allow(REPLICATE, kind);
+        allow(BUCKET, kind);
+      }
     // These kinds of operation never change the same data as another operation.
     for (OperationKind kind : OperationKind.values()) {
       allow(SNAPSHOT, kind);

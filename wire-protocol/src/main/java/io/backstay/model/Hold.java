@@ -33,6 +33,11 @@ public record Hold(String operation, long gid, Instant expiry) {
     return REPLICA + archive;
   }
 
+  /** Id of the hold on an old point that was fetched from a bucket. */
+  public static String forFetched(long gid) {
+    return "fetch/" + gid;
+  }
+
   @JsonIgnore
   public boolean isForReplica() {
     return isForReplica(operation);

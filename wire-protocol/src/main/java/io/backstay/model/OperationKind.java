@@ -36,7 +36,9 @@ public enum OperationKind {
   /** Starts ordinary runs, which reserve the volume themselves. */
   RECOVER,
   /** Work on an archive's pool of disks, which belongs to no volume. */
-  POOL;
+  POOL,
+  /** Work with a volume's copy in a bucket. The run's own kind says what the user asked for. */
+  BUCKET;
 
   /**
    * Whether the operation always destroys data, and therefore needs a grant (rule K5) and a check
@@ -51,7 +53,11 @@ public enum OperationKind {
 
   /** Whether repeating the operation is harmless: at worst, it creates an extra point. */
   public boolean isRepeatable() {
-    return this == SNAPSHOT || this == VERIFY || this == REPLICATE || this == RETAIN;
+    return this == SNAPSHOT
+        || this == VERIFY
+        || this == REPLICATE
+        || this == RETAIN
+        || this == BUCKET;
   }
 
   /**

@@ -87,8 +87,9 @@ public record OperationReport(
     return state == State.RUNNING;
   }
 
-  /** Whether this is a verification or a drill that found the data intact. */
+  /** Whether this is a verification or a drill that found the archive's own data intact. */
   public boolean proves() {
+    if (kind == OperationKind.BUCKET) return false;
     return switch (result.orElse(null)) {
       case WorkResult.Verified _, WorkResult.Drilled _ -> true;
       case WorkResult.SourceVerified verified -> verified.proven();

@@ -106,6 +106,8 @@ public enum RefusalCode {
   OUTCOME_UNKNOWN(Advice.REFUSE, 1),
   UNREACHABLE(Advice.RETRY, 8),
   STARTING(Advice.RETRY, 8),
+  /** An archive is still waiting for a bucket's answer. Repeating the command picks it up. */
+  PENDING(Advice.RETRY, 8),
   /** An unknown code from a newer release. */
   @JsonEnumDefaultValue
   OTHER(Advice.REFUSE, 1);

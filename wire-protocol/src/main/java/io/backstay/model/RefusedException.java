@@ -3,7 +3,7 @@ package io.backstay.model;
 import java.util.Objects;
 
 /** Carries a {@link Refusal} from inside a conversation to the code that sends it as the reply. */
-public final class RefusedException extends Exception {
+public final class RefusedException extends Exception implements Explained {
   private static final long serialVersionUID = 1L;
   private final transient Refusal refusal;
 
@@ -16,6 +16,7 @@ public final class RefusedException extends Exception {
     this(Refusal.of(code, message));
   }
 
+  @Override
   public Refusal refusal() {
     return refusal;
   }

@@ -22,6 +22,9 @@ public sealed interface Work {
   /** Work on an archive's pool of disks. */
   sealed interface OnPool extends Work permits PoolWork {}
 
+  /** Work that an archive does with a volume's copy in a bucket. */
+  sealed interface OnBucket extends AtArchive permits BucketWork {}
+
   /** Work in which an archive checks or repairs its data. */
   sealed interface Checking extends AtArchive permits Heal, RestoreDrill, Scrub, VerifySource {}
 

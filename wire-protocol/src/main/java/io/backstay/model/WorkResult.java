@@ -103,8 +103,20 @@ public sealed interface WorkResult {
       String release,
       double ageSeconds,
       long bytesCompared,
-      double seconds)
-      implements WorkResult {}
+      double seconds,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> bucket)
+      implements WorkResult {
+    /** For a drill of the archive's own copy. */
+    public Drilled(
+        long gid,
+        String machine,
+        String release,
+        double ageSeconds,
+        long bytesCompared,
+        double seconds) {
+      this(gid, machine, release, ageSeconds, bytesCompared, seconds, Optional.empty());
+    }
+  }
 
   /**
    * @param gid the point that was compared with the source
@@ -175,7 +187,9 @@ public sealed interface WorkResult {
     NOTHING,
     DIFFS,
     BRIDGE,
-    FULL;
+    FULL,
+    /** One point was downloaded from a bucket. */
+    FETCH;
 
     @JsonValue
     public String word() {

@@ -366,6 +366,9 @@ public sealed interface Command {
   /** Commands that concern an archive's pool of disks. */
   sealed interface ForPool extends Command permits PoolCommand {}
 
+  /** Commands to an archive about its buckets. */
+  sealed interface ForBuckets extends Command permits BucketCommand {}
+
   /**
    * Find a directory in which a restore may create a file without a grant, and which has room for
    * it (rule W11). Answered by {@link Reply.RestoreRoot}, or refused as {@code too-small}.
@@ -480,6 +483,23 @@ public sealed interface Command {
           && point.gid() >= fromGid
           && point.gid() <= toGid
           && (label.isEmpty() || label.equals(point.label()));
+    }
+
+    /**
+     * The answer to this request, unless it asks for the points around a time.
+     *
+     * @param candidates oldest first; at least the points between the two gids
+     * @param count the number of all points of the volume
+     */
+    public Reply.Points page(List<Point> candidates, int count) {
+      boolean isBackwards = newest > 0;
+      int wanted = isBackwards ? Math.min(newest, POINTS_MAX) : POINTS_MAX;
+      List<Point> found =
+          (isBackwards ? candidates.reversed() : candidates)
+              .stream().filter(this::accepts).limit(wanted + 1L).toList();
+      boolean more = found.size() > wanted;
+      if (more) found = found.subList(0, wanted);
+      return new Reply.Points(isBackwards ? found.reversed() : found, more, Optional.of(count));
     }
 
     /** The request for the next page, if any. Applies only when listing from the oldest point. */

@@ -33,7 +33,7 @@ public final class ConnectedClients {
   public static void requireNone(Servers servers, String storage, String volume)
       throws RefusedException, IOException, InterruptedException {
     Reply reply = servers.call(storage, new Command.ListVolumes(volume));
-    if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes)))
+    if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes, _)))
       throw new IOException("%s answered %s".formatted(storage, reply.words()));
     for (Reply.VolumeFacts facts : volumes)
       if (facts.volume().equals(volume) && facts.log().isPresent())

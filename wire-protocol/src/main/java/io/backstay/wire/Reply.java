@@ -474,9 +474,24 @@ public sealed interface Reply {
 
   /**
    * @param volumes sorted by name
+   * @param buckets the buckets that an archive uses, with its copies of the same volumes
    */
-  record Volumes(List<VolumeFacts> volumes) implements Reply {
+  record Volumes(
+      List<VolumeFacts> volumes,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketFacts> buckets)
+      implements Reply {
+    /** For a server without buckets. */
+    public Volumes(List<VolumeFacts> volumes) {
+      this(volumes, List.of());
+    }
+
+    /** Empty if the server is not an archive that uses this bucket. */
+    public Optional<BucketFacts> bucket(String name) {
+      return buckets.stream().filter(one -> one.name().equals(name)).findFirst();
+    }
+
     public Volumes {
+      buckets = buckets == null ? List.of() : List.copyOf(buckets);
       volumes = volumes.stream().sorted(Comparator.comparing(VolumeFacts::volume)).toList();
     }
 

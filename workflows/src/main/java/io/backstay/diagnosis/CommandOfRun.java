@@ -75,9 +75,11 @@ final class CommandOfRun {
                       option("--archive", input.archive()),
                       CopyRetention.options(input.policy()));
           case Snapshot.Input input -> "snapshot take " + input.volume();
-          case RestoreDrill.Input input -> "drill restore --volume " + input.volume();
+          case RestoreDrill.Input input ->
+              "drill restore --volume " + input.volume() + option("--archive", input.archive());
           case VerifyAll.Input input -> "verify --full" + option("--archive", input.archive());
-          case VerifyRestore.Input input -> "verify " + input.volume();
+          case VerifyRestore.Input input ->
+              "verify " + input.volume() + option("--archive", input.archive());
           case VerifySource.Input input -> "verify %s --source".formatted(input.volume());
           default -> throw new IllegalArgumentException(run.workflowType() + " repairs nothing");
         };

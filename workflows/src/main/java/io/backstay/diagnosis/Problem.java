@@ -158,6 +158,16 @@ public record Problem(
     POOL_REPAIR_FAILING(false),
     /** Files in a pool have too few shards to be read (rule Q17). */
     POOL_FILES_LOST(true),
+    /** An archive cannot upload to a bucket, or cannot check it (rule Q11). */
+    BUCKET_FAILING(false),
+    /** The group was restarted from a copy, so it does not write to a bucket (rule Q7). */
+    BUCKET_READ_ONLY(false),
+    /** Some points of a volume cannot be restored from a bucket. */
+    BUCKET_DAMAGED(false),
+    /** Somebody has overwritten objects in a bucket, or tried to delete them (rule Q9). */
+    BUCKET_TAMPERED(true),
+    /** A bucket's lifecycle rules expire or freeze objects that points need. */
+    BUCKET_LIFECYCLE(false),
     CERTIFICATE_EXPIRED(false),
     /** The certificate that a gateway shows to browsers expires soon, or has expired. */
     CONSOLE_CERTIFICATE(false),

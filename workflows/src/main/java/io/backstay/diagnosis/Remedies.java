@@ -10,6 +10,7 @@ import io.backstay.recovery.Copy;
 import io.backstay.recovery.Copy.Kind;
 import io.backstay.recovery.Evidence;
 import io.backstay.recovery.Way;
+import io.backstay.wire.BucketFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.workflow.AddVolume;
@@ -24,8 +25,10 @@ import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Converts the {@link io.backstay.recovery.Way} of repairing a copy into steps (rule P6). */
 record Remedies(Evidence evidence, Site site) {
@@ -78,11 +81,13 @@ record Remedies(Evidence evidence, Site site) {
               "");
       case RESTORE -> restore(way, from);
       case NOTHING_LEFT ->
-          new Remedy(
-              way,
-              List.of(),
-              "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
-              "");
+          fetch()
+              .orElseGet(() ->
+                  new Remedy(
+                      way,
+                      List.of(),
+                      "%s, %s".formatted(finding, elsewhere(finding.server(), "server")),
+                      ""));
       case REPLACE, REBUILD, BY_HAND ->
           throw new IllegalArgumentException(way + " does not apply to a copy");
     };
@@ -94,6 +99,31 @@ record Remedies(Evidence evidence, Site site) {
 
   private String volume() {
     return record().volume();
+  }
+
+  /**
+   * Fetches the newest point from a bucket (rule Q7). A download takes long and may cost money, so
+   * this is tried only when neither the source nor an archive has the data.
+   */
+  private Optional<Remedy> fetch() {
+    if (record().copies().stream()
+        .anyMatch(archive -> evidence.at(archive).flatMap(Reply.VolumeFacts::newest).isPresent()))
+      return Optional.empty();
+    return Stream.concat(Stream.of(record().primary()), record().copies().stream())
+        .flatMap(archive ->
+            buckets(archive)
+                .map(bucket -> new Replicate.Input(volume(), archive, bucket, null, null)))
+        .findFirst()
+        .map(run -> Remedy.harmless(Way.REPLICATE, new Step.Run(run)));
+  }
+
+  /** The archive's buckets that may have points of the volume, starting with the certain ones. */
+  private Stream<String> buckets(String archive) {
+    return Stream.ofNullable(evidence.heard().get(archive))
+        .flatMap(all -> all.buckets().stream())
+        .filter(bucket -> bucket.mayHave(volume()))
+        .sorted(Comparator.comparing(bucket -> bucket.check().isEmpty()))
+        .map(BucketFacts::name);
   }
 
   /** Re-adds the storage server as a standby, if it is available. */
@@ -147,6 +177,14 @@ record Remedies(Evidence evidence, Site site) {
 
   /** An unreachable archive must not be reported as empty, because its contents are unknown. */
   private String elsewhere(String lost, String role) {
+    List<String> buckets =
+        Stream.concat(
+                site.buckets().stream(), evidence.heard().keySet().stream().flatMap(this::buckets))
+            .distinct()
+            .sorted()
+            .toList();
+    if (!buckets.isEmpty())
+      return "except for what the bucket %s has".formatted(String.join(" or ", buckets));
     List<String> unknown =
         record().copiesBut(lost).stream().filter(archive -> !evidence.answers(archive)).toList();
     return unknown.isEmpty()

@@ -4,9 +4,9 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.StuckRun;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.IdleSchedule;
 import io.backstay.recovery.Way;
-import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.Replicate;
 import java.time.Instant;
@@ -93,10 +93,10 @@ public final class RunProblems {
   }
 
   /** Schedules that do nothing for some of their volumes. */
-  public static List<Problem> of(Collection<ScheduleRecord> schedules, CatalogView view) {
+  public static List<Problem> of(Collection<ScheduleRecord> schedules, BucketChoice buckets) {
     return schedules.stream()
         .filter(schedule -> !schedule.paused())
-        .flatMap(schedule -> IdleSchedule.of(schedule, view).stream())
+        .flatMap(schedule -> IdleSchedule.of(schedule, buckets.view(), buckets::mayExist).stream())
         .filter(idle -> !isFilledSoon(idle, schedules))
         .map(idle ->
             new Problem(

@@ -97,7 +97,8 @@ public final class VolumeDiagnosis {
     if (problems.isEmpty()) problems.addAll(path.delays());
     problems.addAll(path.filling());
     for (String archive : record.copies()) damagedPoints(archive).ifPresent(problems::add);
-    for (Lateness.Late late : lateness.of(record, evidence::at, evidence.now()))
+    for (Lateness.Late late :
+        lateness.of(record, Lateness.Facts.in(evidence.heard(), record.volume()), evidence.now()))
       if (isKnownAndUnexplained(late))
         problems.add(
             new Problem(
@@ -135,7 +136,9 @@ public final class VolumeDiagnosis {
 
   /** Lateness is unknown if the archive is down. A storage server outage is reported separately. */
   private boolean isKnownAndUnexplained(Lateness.Late late) {
-    return evidence.answers(late.archive()) && evidence.answers(record.storage());
+    boolean isBucket =
+        evidence.heard().values().stream().anyMatch(all -> all.bucket(late.archive()).isPresent());
+    return (isBucket || evidence.answers(late.archive())) && evidence.answers(record.storage());
   }
 
   private static boolean isTreatedBy(List<Problem> others, Problem problem) {

@@ -149,15 +149,21 @@ public final class Planner implements PlanActivities {
     return Plan.Head.now(searchable.getAsBoolean());
   }
 
+  private BucketPlanner buckets() {
+    return new BucketPlanner(calls, head());
+  }
+
   @Override
   public ArchivePlan archive(String volume, String archive) {
     ProtectionRecord record = calls.volume(volume);
+    if (buckets().isFor(archive)) return chosen(() -> buckets().archive(record, archive));
     return new ArchivePlan(head(), volume, archive(record, archive));
   }
 
   @Override
   public PointPlan point(String volume, String archive, WhichPoint which) {
     ProtectionRecord record = calls.volume(volume);
+    if (buckets().isFor(archive)) return chosen(() -> buckets().point(record, archive, which));
     String from = archive(record, archive);
     return PointPlan.of(head(), volume, from, points.find(from, volume, which.wanted(record)));
   }
@@ -253,6 +259,11 @@ public final class Planner implements PlanActivities {
 
   private List<String> selected(CatalogView view, ForEachVolume.Input input)
       throws RefusedException {
+    boolean isRetention =
+        SharedRetentions.isOfOtherCopies(input.run(), input.with())
+            || RetentionSchedules.isAutomatic(input.run(), input.with());
+    if (isRetention && buckets().isFor(String.valueOf(input.with().get("archive"))))
+      return buckets().retained(input, time.now());
     if (SharedRetentions.isOfOtherCopies(input.run(), input.with()))
       return view.volumes().values().stream()
           .filter(one -> Names.matching(input.volumes()).matcher(one.volume()).matches())
@@ -371,6 +382,14 @@ public final class Planner implements PlanActivities {
   @Override
   public ReplicatePlan replicate(Replicate.Input input) {
     ProtectionRecord record = calls.volume(input.volume());
+    if (buckets().isFor(input.archive())) return chosen(() -> buckets().fetch(record, input));
+    if (input.point() != null)
+      throw RefusalFailure.of(
+          Refusal.of(
+                  RefusalCode.BAD_INPUT,
+                  "a single point can be chosen only when fetching from a bucket")
+              .next("omit the point, or name the bucket with --archive"));
+    if (buckets().isFor(input.to())) return chosen(() -> buckets().upload(record, input));
     CatalogView view = calls.catalog();
     Optional<String> from = Optional.ofNullable(input.archive());
     String source = archive(record, input.archive());

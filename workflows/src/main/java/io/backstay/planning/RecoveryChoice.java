@@ -139,7 +139,7 @@ record RecoveryChoice(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWait
           "");
     Remedy remedy = diagnosis.remedy(copy, choice);
     Optional<RunInput<?>> run = run(remedy);
-    Way way = choice.way();
+    Way way = remedy.way();
     boolean canAct = run.isPresent() || way == Way.SEND_AGAIN || way == Way.ACCEPT_LOSS;
     RecoveryPlan.Step step =
         !canAct

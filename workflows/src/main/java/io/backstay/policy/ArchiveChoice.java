@@ -21,7 +21,17 @@ public final class ArchiveChoice {
   public static ServerRecord of(CatalogView view, ProtectionRecord record, Optional<String> named)
       throws RefusedException {
     String name = named.orElse(record.primary());
-    ServerRecord archive = new GroupServers(view).named(name, Role.ARCHIVE);
+    ServerRecord archive;
+    try {
+      archive = new GroupServers(view).named(name, Role.ARCHIVE);
+    } catch (RefusedException e) {
+      if (named.isEmpty() || e.refusal().code() != RefusalCode.UNKNOWN_SERVER) throw e;
+      throw new RefusedException(
+          e.refusal()
+              .next(
+                  "%s; if it is a bucket, first fetch the point: backstay replicate %s --archive %s --to %s"
+                      .formatted(e.refusal().next(), record.volume(), name, record.primary())));
+    }
     if (record.copies().contains(name)) return archive;
     throw new RefusedException(
         Refusal.of(

@@ -1,7 +1,28 @@
 package io.backstay.policy;
 
-/** The archive that performs a run's work. */
-public record ArchivePlan(Head head, String volume, String archive) implements Plan {
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.util.Optional;
+
+/**
+ * The archive that performs a run's work.
+ *
+ * @param bucket present if the work concerns the archive's copy in this bucket
+ */
+public record ArchivePlan(
+    Head head,
+    String volume,
+    String archive,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> bucket)
+    implements Plan {
+  public ArchivePlan(Head head, String volume, String archive) {
+    this(head, volume, archive, Optional.empty());
+  }
+
+  /** The copy that the user named: the bucket, or else the archive. */
+  public String copy() {
+    return bucket.orElse(archive);
+  }
+
   @Override
   public String server() {
     return archive;
@@ -9,6 +30,6 @@ public record ArchivePlan(Head head, String volume, String archive) implements P
 
   @Override
   public String words() {
-    return "%s at %s".formatted(volume, archive);
+    return "%s at %s".formatted(volume, copy());
   }
 }

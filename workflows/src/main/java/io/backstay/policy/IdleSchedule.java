@@ -43,14 +43,25 @@ public record IdleSchedule(
 
   /** All reasons why the schedule is idle; empty if it works for all its volumes. */
   public static List<IdleSchedule> of(ScheduleRecord schedule, CatalogView view) {
+    return of(schedule, view, _ -> false);
+  }
+
+  /** The archive or bucket that a schedule names; empty if it names none. */
+  public static Optional<String> copyOf(ScheduleRecord schedule) {
+    String field = schedule.run().equals("Replicate") ? "to" : "archive";
+    return Optional.ofNullable(schedule.with().get(field)).map(Object::toString);
+  }
+
+  /** Like the other {@code of}, for a group that may have buckets. */
+  public static List<IdleSchedule> of(
+      ScheduleRecord schedule, CatalogView view, Predicate<String> isBucket) {
     // An automatic schedule names no volumes. Being idle is normal if its archive has no policies.
     if (RetentionSchedules.isAutomatic(schedule.run(), schedule.with())) return List.of();
     // This schedule belongs to a policy that covers all copies at the archive.
     if (schedule.run().equals("Retain")
         && schedule.with().keySet().containsAll(Set.of("grant", "archive"))) return List.of();
-    String named = schedule.run().equals("Replicate") ? "to" : "archive";
-    String archive =
-        Optional.ofNullable(schedule.with().get(named)).map(Object::toString).orElse("");
+    // A bucket can hold any volume, so only the checks that need no archive apply to it.
+    String archive = copyOf(schedule).filter(isBucket.negate()).orElse("");
     if (!archive.isEmpty()
         && view.servers(Role.ARCHIVE).stream().noneMatch(one -> one.name().equals(archive)))
       return List.of(new IdleSchedule(schedule, Reason.UNKNOWN_ARCHIVE, List.of(), archive));

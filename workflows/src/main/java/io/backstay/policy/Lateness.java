@@ -1,11 +1,13 @@
 package io.backstay.policy;
 
+import io.backstay.activity.ServerCalls;
 import io.backstay.model.DailyWindow;
 import io.backstay.model.Names;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.wire.BucketFacts;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.time.Duration;
@@ -15,6 +17,7 @@ import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +52,29 @@ public record Lateness(
   /** Returns the servers' facts about a volume; empty if a server did not respond. */
   public interface Facts {
     Optional<Reply.VolumeFacts> at(String server);
+
+    /** What the archives report about the bucket with this name; empty if it is not a bucket. */
+    default List<BucketFacts> bucket(String name) {
+      return List.of();
+    }
+
+    /**
+     * @param heard the answers of the reachable servers
+     */
+    static Facts in(Map<String, Reply.Volumes> heard, String volume) {
+      return new Facts() {
+        @Override
+        public Optional<Reply.VolumeFacts> at(String server) {
+          return Optional.ofNullable(heard.get(server))
+              .flatMap(all -> ServerCalls.known(all, volume));
+        }
+
+        @Override
+        public List<BucketFacts> bucket(String name) {
+          return heard.values().stream().flatMap(all -> all.bucket(name).stream()).toList();
+        }
+      };
+    }
   }
 
   /**
@@ -108,8 +134,7 @@ public record Lateness(
   }
 
   private static String archive(ScheduleRecord schedule, ProtectionRecord record) {
-    Object named = schedule.with().get(schedule.run().equals("Replicate") ? "to" : "archive");
-    return named == null ? record.primary() : named.toString();
+    return IdleSchedule.copyOf(schedule).orElse(record.primary());
   }
 
   /**
@@ -126,6 +151,10 @@ public record Lateness(
       if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record))
         continue;
       String archive = archive(schedule, record);
+      if (!facts.bucket(archive).isEmpty()) {
+        inBucket(schedule, record, facts, now).ifPresent(late::add);
+        continue;
+      }
       Optional<Reply.VolumeFacts> volumeFacts = facts.at(archive);
       boolean isReplica = schedule.run().equals("Replicate");
       if (volumeFacts.isEmpty() && !isReplica) continue;
@@ -147,6 +176,29 @@ public record Lateness(
                 archive));
     }
     return List.copyOf(late);
+  }
+
+  /** An upload counts even if it found nothing new, because the volume may have no new points. */
+  private static Optional<Late> inBucket(
+      ScheduleRecord schedule, ProtectionRecord record, Facts facts, Instant now) {
+    String bucket = archive(schedule, record);
+    List<BucketFacts> told = facts.bucket(bucket);
+    // A read-only bucket and a volume without points have findings of their own.
+    if (!told.stream().allMatch(BucketFacts::writable)
+        || facts.at(record.primary()).flatMap(Reply.VolumeFacts::newest).isEmpty())
+      return Optional.empty();
+    Optional<Instant> last =
+        told.stream()
+            .flatMap(one -> one.copy(record.volume()).stream())
+            .flatMap(copy ->
+                (VERIFYING.contains(schedule.run()) ? copy.verified() : copy.uploaded()).stream())
+            .max(Comparator.naturalOrder());
+    Instant due =
+        due(schedule.when(), last.filter(schedule.since()::isBefore).orElse(schedule.since()));
+    return Optional.of(
+            new Late(
+                schedule.name(), due, text(schedule, bucket, last, due), schedule.run(), bucket))
+        .filter(_ -> due.isBefore(now));
   }
 
   /** When a result is overdue. Time outside of the schedule's window does not count. */

@@ -25,7 +25,7 @@ public final class PointChoice {
    * The default maximum gap for a plain volume. Such a volume has no cuts, so the writes between
    * its points are unknown. The user must explicitly allow a larger gap.
    */
-  private static final Duration MAX_GAP = Duration.ofSeconds(2L * LogPlan.CUT_SECONDS);
+  public static final Duration MAX_GAP = Duration.ofSeconds(2L * LogPlan.CUT_SECONDS);
 
   private static final int LABELS_TOLD_MAX = 5;
   private static final int IN_QUESTION_TOLD_MAX = 3;

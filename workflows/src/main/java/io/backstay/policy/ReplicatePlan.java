@@ -1,5 +1,6 @@
 package io.backstay.policy;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -19,6 +20,8 @@ import java.util.Optional;
  * @param known whether both archives already have this record
  * @param there whether the destination knows the volume, perhaps with an older record
  * @param isRefill whether the record already lists the destination; null means false
+ * @param isUpload whether {@code to} is a bucket; null means false
+ * @param fetch present if the destination archive downloads a point from a bucket
  */
 public record ReplicatePlan(
     Head head,
@@ -28,8 +31,63 @@ public record ReplicatePlan(
     long bytesPerSecondMax,
     boolean known,
     boolean there,
-    Boolean isRefill)
+    Boolean isRefill,
+    @JsonInclude(JsonInclude.Include.NON_NULL) Boolean isUpload,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> fetch)
     implements Plan {
+  /** The point to download. */
+  public record Fetch(BucketUse bucket, long gid) {}
+
+  /** The archive uploads to the bucket. The volume's record does not list buckets. */
+  public static ReplicatePlan upload(
+      Head head, ProtectionRecord record, String archive, String bucket, long bytesPerSecondMax) {
+    return new ReplicatePlan(
+        head,
+        record,
+        archive,
+        bucket,
+        bytesPerSecondMax,
+        true,
+        true,
+        false,
+        true,
+        Optional.empty());
+  }
+
+  /**
+   * The archive downloads a point. If it does not have the volume, the volume is added first.
+   *
+   * @param facts what that archive knows about the volume
+   */
+  public static ReplicatePlan fetch(
+      Head head,
+      ProtectionRecord record,
+      String archive,
+      long bytesPerSecondMax,
+      Optional<Reply.VolumeFacts> facts,
+      Fetch fetch) {
+    ProtectionRecord next =
+        record.copies().contains(archive) ? record : record.withReplica(archive);
+    boolean there =
+        facts.filter(known -> known.recordVersion() >= record.born().orElse(0L)).isPresent();
+    boolean isRefill = next.equals(record);
+    return new ReplicatePlan(
+        head,
+        next,
+        archive,
+        archive,
+        bytesPerSecondMax,
+        there && isRefill,
+        there,
+        isRefill,
+        null,
+        Optional.of(fetch));
+  }
+
+  /** The copy that the points come from: the bucket, or else the archive. */
+  public String source() {
+    return fetch.map(one -> one.bucket().name()).orElse(archive);
+  }
 
   /**
    * The servers other than the destination that need the record. A refill leaves the record
@@ -80,7 +138,16 @@ public record ReplicatePlan(
         facts.containsKey(to) && facts.get(to).recordVersion() >= record.born().orElse(0L);
     boolean known = there && isUnder(next, facts.get(source));
     return new ReplicatePlan(
-        head, next, source, to, bytesPerSecondMax, known, there, next.equals(record));
+        head,
+        next,
+        source,
+        to,
+        bytesPerSecondMax,
+        known,
+        there,
+        next.equals(record),
+        null,
+        Optional.empty());
   }
 
   /**
@@ -119,6 +186,14 @@ public record ReplicatePlan(
 
   @Override
   public String words() {
+    if (fetch.isPresent())
+      return "fetch gid %d of %s to %s %s%s"
+          .formatted(
+              fetch.get().gid(),
+              volume(),
+              to,
+              fetch.get().bucket().words(),
+              Plan.rate(bytesPerSecondMax));
     return "replicate %s from %s to %s%s"
         .formatted(volume(), archive, to, Plan.rate(bytesPerSecondMax));
   }

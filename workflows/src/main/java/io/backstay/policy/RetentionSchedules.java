@@ -94,6 +94,13 @@ public record RetentionSchedules(List<ScheduleRecord> schedules) {
         .toList();
   }
 
+  /** Like {@link #due}, for one copy in a bucket. */
+  public boolean isDue(
+      ProtectionRecord record, String bucket, Reply.RetentionFacts facts, Instant now) {
+    return facts.automaticFrom().filter(now::isAfter).isPresent()
+        && chosen(record, bucket).isEmpty();
+  }
+
   /**
    * The automatic schedule's first run for a copy; empty for other schedules.
    *

@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,8 +53,7 @@ final class LateVolumes {
     Instant now = time.now();
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ProtectionRecord record : catalog.volumes().values())
-      for (Lateness.Late one :
-          lateness.of(record, server -> facts(said, server, record.volume()), now))
+      for (Lateness.Late one : lateness.of(record, Lateness.Facts.in(said, record.volume()), now))
         rows.add(
             MultiGauge.Row.of(
                 Tags.of("volume", record.volume(), "schedule", one.schedule()),
@@ -79,10 +77,5 @@ final class LateVolumes {
       LOG.debug("{} does not answer", server, e);
     }
     return new Reply.Volumes(List.of());
-  }
-
-  private static Optional<Reply.VolumeFacts> facts(
-      Map<String, Reply.Volumes> said, String server, String volume) {
-    return Optional.ofNullable(said.get(server)).flatMap(volumes -> volumes.find(volume));
   }
 }

@@ -9,13 +9,14 @@ import java.util.Optional;
 
 /**
  * Copies the newest point of a volume to another archive (rule R1). An archive that does not have
- * the volume yet is first added as a replica.
+ * the volume yet is first added as a replica. Either side may be a bucket instead (rules Q3, Q7):
+ * an archive then uploads its points, or fetches one point.
  */
 @WorkflowInterface
 public interface Replicate extends Run {
   /**
-   * @param to server name of the archive that gets the points
-   * @param archive server name of the source; null for the volume's primary archive
+   * @param to name of the archive or bucket that gets the points
+   * @param archive name of the source archive or bucket; null for the volume's primary archive
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param from "newest" to fall back to copying only the newest point if diffs cannot update the
    *     destination; null for all points
@@ -23,6 +24,7 @@ public interface Replicate extends Run {
    *     volume's data; null to send everything
    * @param merge true to merge adjacent diffs before sending, so that only snapshots and points in
    *     use are kept; null for false
+   * @param point the point to fetch from a bucket; null for the newest
    */
   record Input(
       String volume,
@@ -31,12 +33,24 @@ public interface Replicate extends Run {
       String rateLimit,
       String from,
       String seed,
-      Boolean merge)
+      Boolean merge,
+      WhichPoint point)
       implements RunInput<Result> {
     private static final String NEWEST = "newest";
 
     public Input(String volume, String to, String archive, String rateLimit, String from) {
       this(volume, to, archive, rateLimit, from, null, null);
+    }
+
+    public Input(
+        String volume,
+        String to,
+        String archive,
+        String rateLimit,
+        String from,
+        String seed,
+        Boolean merge) {
+      this(volume, to, archive, rateLimit, from, seed, merge, null);
     }
 
     public Input {
@@ -54,6 +68,10 @@ public interface Replicate extends Run {
 
     public Optional<Place> seedPlace() {
       return Optional.ofNullable(seed).map(given -> Place.parse("seed", given));
+    }
+
+    public WhichPoint which() {
+      return point == null ? WhichPoint.NEWEST : point;
     }
 
     boolean merges() {

@@ -1,6 +1,7 @@
 package io.backstay.workflow;
 
 import io.backstay.activity.OperationActivities.Order;
+import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
@@ -19,24 +20,27 @@ record Replicating(RunSteps steps, Replicate.Input input) {
   Replicate.Result run(String step) {
     ReplicatePlan plan = steps.plan(choices -> choices.replicate(input));
     if (!plan.known()) plan = steps.reserved(OperationKind.SET_VOLUME, this::introduced);
-    var work =
-        new Work.Replicate(
-            plan.to(),
-            plan.bytesPerSecondMax(),
-            input.newestOnly(),
-            input.seedPlace().map(Place::path),
-            input.merges());
-    Order order = steps.order(plan.archive(), step, 0, work);
+    Order order = steps.order(plan.archive(), step, 0, work(plan));
     var done = steps.carryOut(order, plan.words(), WorkResult.Replicated.class);
     return new Replicate.Result(
         plan.volume(),
-        plan.archive(),
+        plan.source(),
         plan.to(),
         done.way(),
         done.gid(),
         done.points(),
         done.bytesSent(),
         done.seconds());
+  }
+
+  private Work work(ReplicatePlan plan) {
+    long rate = plan.bytesPerSecondMax();
+    if (plan.fetch().isPresent())
+      return new BucketWork.FetchPoint(plan.source(), plan.fetch().get().gid(), rate);
+    if (Boolean.TRUE.equals(plan.isUpload()))
+      return new BucketWork.UploadPoints(plan.to(), rate, input.newestOnly());
+    return new Work.Replicate(
+        plan.to(), rate, input.newestOnly(), input.seedPlace().map(Place::path), input.merges());
   }
 
   /** Adds both archives to the record. Replans after reserving, in case the record has changed. */

@@ -1,7 +1,9 @@
 package io.backstay.workflow;
 
+import io.backstay.model.BucketWork;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -14,7 +16,7 @@ import java.time.Instant;
 @WorkflowInterface
 public interface RestoreDrill extends Run {
   /**
-   * @param archive server name; null for the volume's primary archive
+   * @param archive name of an archive or a bucket; null for the volume's primary archive
    */
   record Input(String volume, String archive) implements RunInput<Result> {
     public Input {
@@ -42,7 +44,8 @@ public interface RestoreDrill extends Run {
    * @param time time of the point
    * @param ageSeconds age of the point when the drill started; a real restore would have lost the
    *     writes since the point
-   * @param bytesCompared number of bytes compared, all of which matched
+   * @param bytesCompared number of bytes compared, all of which matched. A point from a bucket is
+   *     compared with the archive's own copy, so this is 0 if the archive no longer has it
    * @param seconds duration of the restore, including the comparison
    */
   record Result(
@@ -68,12 +71,15 @@ public interface RestoreDrill extends Run {
       return run(
           input,
           choices -> choices.point(input.volume(), input.archive(), WhichPoint.NEWEST),
-          plan -> new io.backstay.model.RestoreDrill(plan.gid()),
+          plan ->
+              plan.bucket()
+                  .<Work>map(use -> new BucketWork.DrillBucketPoint(use.name(), plan.gid()))
+                  .orElseGet(() -> new io.backstay.model.RestoreDrill(plan.gid())),
           WorkResult.Drilled.class,
           (plan, done) ->
               new Result(
                   plan.volume(),
-                  plan.archive(),
+                  plan.copy(),
                   done.gid(),
                   plan.pointTime(),
                   done.ageSeconds(),

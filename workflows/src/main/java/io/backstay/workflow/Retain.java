@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.model.BucketWork;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
@@ -11,7 +12,7 @@ import io.temporal.workflow.WorkflowMethod;
 @WorkflowInterface
 public interface Retain extends Run {
   /**
-   * @param archive server name; null for the volume's primary archive
+   * @param archive name of an archive or a bucket; null for the volume's primary archive
    * @param grant a signed {@link io.backstay.model.SharedRetention}, for volumes without a policy
    *     of their own; null for none
    */
@@ -62,11 +63,14 @@ public interface Retain extends Run {
       return run(
           input,
           choices -> choices.archive(input.volume(), input.archive()),
-          plan -> new Work.Retain(Grants.decode(input.grant())),
+          plan ->
+              plan.bucket()
+                  .<Work>map(
+                      bucket -> new BucketWork.RetainInBucket(bucket, Grants.decode(input.grant())))
+                  .orElseGet(() -> new Work.Retain(Grants.decode(input.grant()))),
           WorkResult.Retained.class,
           (plan, done) ->
-              new Result(
-                  plan.volume(), plan.archive(), done.kept(), done.removed(), done.seconds()));
+              new Result(plan.volume(), plan.copy(), done.kept(), done.removed(), done.seconds()));
     }
   }
 }

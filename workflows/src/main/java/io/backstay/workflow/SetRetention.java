@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.model.BucketWork;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.RetentionPolicy;
@@ -13,13 +14,24 @@ import java.util.Optional;
 @WorkflowInterface
 public interface SetRetention extends Run {
   /**
-   * @param archive server name; null for the volume's primary archive
+   * @param archive name of an archive or a bucket; null for the volume's primary archive
    * @param policy null to keep all points
    */
   record Input(String volume, String archive, RetentionPolicy policy) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (archive != null) Names.require("server", archive);
+    }
+
+    /** The work, without its grant, if {@code archive} names an archive. */
+    public Work.SetRetention atArchive() {
+      return new Work.SetRetention(Optional.ofNullable(policy), Optional.empty());
+    }
+
+    /** The work, without its grant, if {@code archive} names a bucket. */
+    public BucketWork.SetBucketRetention inBucket(String bucket) {
+      return new BucketWork.SetBucketRetention(
+          bucket, Optional.ofNullable(policy), Optional.empty());
     }
 
     @Override
@@ -59,9 +71,9 @@ public interface SetRetention extends Run {
       return run(
           input,
           choices -> choices.archive(input.volume(), input.archive()),
-          _ -> new Work.SetRetention(Optional.ofNullable(input.policy()), Optional.empty()),
+          plan -> plan.bucket().<Work>map(input::inBucket).orElseGet(input::atArchive),
           WorkResult.RetentionSet.class,
-          (plan, done) -> new Result(plan.volume(), plan.archive()));
+          (plan, done) -> new Result(plan.volume(), plan.copy()));
     }
   }
 }

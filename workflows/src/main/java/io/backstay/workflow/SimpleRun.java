@@ -58,7 +58,7 @@ abstract class SimpleRun extends StepwiseRun {
       Function<P, Work> work,
       Class<W> type,
       BiFunction<P, W, R> result) {
-    if (plan instanceof PointPlan point) {
+    if (plan instanceof PointPlan point && point.bucket().isEmpty()) {
       Order order = steps.orderHolding(plan.server(), kind.word(), point.gid(), work.apply(plan));
       return result.apply(
           plan, steps.holding(order, () -> steps.carryOut(order, doing(input, plan), type)));

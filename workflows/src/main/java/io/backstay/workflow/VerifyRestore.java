@@ -1,5 +1,6 @@
 package io.backstay.workflow;
 
+import io.backstay.model.BucketWork;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
@@ -20,7 +21,7 @@ public interface VerifyRestore extends Run {
    * Selects the point like {@link WhichPoint}.
    *
    * @param gid null if another field selects the point
-   * @param archive server name; null for the volume's primary archive
+   * @param archive name of an archive or a bucket; null for the volume's primary archive
    */
   record Input(String volume, Long gid, Instant at, String label, String maxGap, String archive)
       implements RunInput<Result> {
@@ -67,7 +68,8 @@ public interface VerifyRestore extends Run {
   }
 
   /**
-   * @param bytesCompared number of bytes that matched both the checksum and the source hash
+   * @param bytesCompared number of bytes that matched both the checksum and the source hash; for a
+   *     bucket, the bytes that were downloaded and authenticated
    * @param time time of the point
    * @param gapSeconds seconds from the point to the requested time (rule M4); null if no time was
    *     requested
@@ -97,7 +99,10 @@ public interface VerifyRestore extends Run {
       return run(
           input,
           choices -> choices.point(input.volume(), input.archive(), input.which()),
-          plan -> new Work.Verify(plan.gid(), 0),
+          plan ->
+              plan.bucket()
+                  .<Work>map(use -> new BucketWork.VerifyBucketPoint(use.name(), plan.gid()))
+                  .orElseGet(() -> new Work.Verify(plan.gid(), 0)),
           WorkResult.Verified.class,
           (plan, done) ->
               new Result(

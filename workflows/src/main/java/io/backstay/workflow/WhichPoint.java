@@ -3,6 +3,7 @@ package io.backstay.workflow;
 import io.backstay.model.Cut;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.policy.PointChoice;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -16,7 +17,7 @@ import java.util.stream.Stream;
  *     volume's default
  */
 public record WhichPoint(Long gid, Instant at, String label, String maxGap) {
-  static final WhichPoint NEWEST = new WhichPoint(null, null, null, null);
+  public static final WhichPoint NEWEST = new WhichPoint(null, null, null, null);
 
   public WhichPoint {
     if (Stream.of(gid, at, label).filter(Objects::nonNull).count() > 1) {
@@ -49,11 +50,17 @@ public record WhichPoint(Long gid, Instant at, String label, String maxGap) {
   }
 
   public PointChoice.Wanted wanted(ProtectionRecord record) {
+    return wanted(PointChoice.maxGap(record));
+  }
+
+  /**
+   * @param usualGap applies if no {@code maxGap} is given
+   */
+  public PointChoice.Wanted wanted(Duration usualGap) {
     if (gid != null) return new PointChoice.Wanted.Gid(gid);
     if (label != null) return new PointChoice.Wanted.Label(label);
     if (at == null) return new PointChoice.Wanted.Newest();
-    return new PointChoice.Wanted.At(
-        at, maxGap == null ? PointChoice.maxGap(record) : Span.parse(maxGap));
+    return new PointChoice.Wanted.At(at, maxGap == null ? usualGap : Span.parse(maxGap));
   }
 
   @Override

@@ -1,9 +1,13 @@
 package io.backstay.cli.administration;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.LoneBucketOptions;
+import io.backstay.cli.command.PassphraseOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.StoreOptions;
 import io.backstay.host.LocalGroup;
+import io.backstay.host.bucket.LoneBucket;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFiles;
 import io.backstay.host.group.KitCopies;
@@ -14,13 +18,11 @@ import io.backstay.host.join.CopiesElsewhere;
 import io.backstay.host.join.TakeOver;
 import io.backstay.host.kit.KeptFile;
 import io.backstay.host.kit.KitKey;
-import io.backstay.host.kit.Passphrase;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.LostCatalog;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import java.io.Console;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.file.Files;
@@ -39,7 +41,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code kit write | restore}. */
@@ -66,27 +68,7 @@ public final class KitCommands {
   }
 
   abstract static class Kit extends ShellCommand {
-    @Option(
-        names = "--passphrase-file",
-        paramLabel = "FILE",
-        description =
-            "File whose first line is the passphrase. Default: prompt for the" + " passphrase.")
-    private Path passphraseFile;
-
-    char[] passphrase(String attempted) throws IOException, RefusedException {
-      char[] typed = null;
-      if (passphraseFile != null) {
-        typed = Files.readAllLines(passphraseFile).stream().findFirst().orElse("").toCharArray();
-      } else {
-        Console console = shell.answers() ? System.console() : null;
-        if (console != null) typed = console.readPassword("Recovery kit passphrase: ");
-      }
-      if (typed != null) return typed;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, "no passphrase was provided")
-              .attempted(attempted)
-              .next("add --passphrase-file FILE"));
-    }
+    @Mixin PassphraseOption passphrase;
   }
 
   /**
@@ -131,7 +113,7 @@ public final class KitCommands {
                 .attempted("write a recovery kit")
                 .next("choose a new file name; the older kit remains usable"));
       Path group = shell.layout().directory();
-      KitKey key = KitKey.of(strongPassphrase(), shell.time().random());
+      KitKey key = KitKey.of(passphrase.readNew(shell, "write " + file), shell.time().random());
       RecoveryKit kit = RecoveryKit.of(group, shell.time().now());
       byte[] content = kit.encrypted(key, shell.time().random());
       // Open the file only once: if another user owns the directory, the file could be swapped for
@@ -147,16 +129,6 @@ public final class KitCommands {
       Answer answer = new Answer(file.toString(), kit.files().size(), archives, null, List.of());
       shell.output().object(answer, () -> text(answer));
       return 0;
-    }
-
-    private char[] strongPassphrase() throws IOException, RefusedException {
-      char[] chosen = passphrase("write " + file);
-      Optional<String> weakness = Passphrase.weakness(chosen);
-      if (weakness.isEmpty()) return chosen;
-      throw new RefusedException(
-          Refusal.of(RefusalCode.BAD_INPUT, weakness.get())
-              .attempted("write " + file)
-              .next("choose four or more unrelated words"));
     }
 
     private static String text(Answer answer) {
@@ -175,17 +147,26 @@ public final class KitCommands {
           "Restore missing and damaged keys and configuration to the group's directory. Other"
               + " files are left unchanged. If the group's first host is lost, run this on the host"
               + " of the group that should take over. Then run 'backstay recover run'. On a host with a catalog node, only the keys move.",
-      footer = "  backstay kit restore /media/usb/backstay.kit")
+      footer = {
+        "  backstay kit restore /media/usb/backstay.kit",
+        "  backstay kit restore s3://backups/site1"
+      })
   static final class Restore extends Kit {
     @Parameters(
         arity = "0..1",
-        paramLabel = "FILE",
+        paramLabel = "FILE|URL",
         description =
-            "The recovery kit. If a newer kit with the same passphrase is found on an archive's"
-                + " disk (under 'servers' in the group's directory), that kit is used instead.")
-    private Path file;
+            "The recovery kit, or the address of a bucket that has one. If a newer kit with the same passphrase is found on an archive's"
+                + " disk (under 'servers' in the group's directory), that kit is used instead of a file.")
+    private String source;
 
-    private record Opened(Path path, KitKey key, RecoveryKit kit) {}
+    @Mixin private LoneBucketOptions bucket;
+
+    /**
+     * @param name the file or the bucket, for people
+     * @param file empty for a bucket
+     */
+    private record Opened(String name, Optional<Path> file, KitKey key, RecoveryKit kit) {}
 
     @Override
     public Integer call() throws Exception {
@@ -197,7 +178,7 @@ public final class KitCommands {
       boolean isNewPlace = !KeptFile.isWhole(shell.layout().groupFile());
       boolean takesOver = TakeOver.isPossible(shell.layout());
       if (isNewPlace || takesOver)
-        new CopiesElsewhere(shell.time()).fetch(newest.kit(), newest.path(), shell.layout());
+        new CopiesElsewhere(shell.time()).fetch(newest.kit(), newest.file(), shell.layout());
       RemovedSince since = RemovedSince.find(shell.layout(), newest.kit());
       RecoveryKit kit = since.outOf(newest.kit());
       int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);
@@ -209,7 +190,7 @@ public final class KitCommands {
           Stream.concat(since.servers().stream(), since.volumes().stream()).toList();
       // In other cases the group keeps its server list, so removed servers stay removed.
       Instant until = isNewPlace || takesOver ? since.until() : null;
-      Answer answer = new Answer(newest.path().toString(), missing, List.of(), until, removed);
+      Answer answer = new Answer(newest.name(), missing, List.of(), until, removed);
       shell.output().object(answer, () -> text(answer));
       return 0;
     }
@@ -222,7 +203,7 @@ public final class KitCommands {
                   shell.layout(), shell.localGroup().processes(), opened.kit(), shell.time())
               .run(opened.key(), shell::note);
       print(
-          new Answer(opened.path().toString(), moved.files(), List.of(), null, List.of()),
+          new Answer(opened.name(), moved.files(), List.of(), null, List.of()),
           answer ->
               "this is now the first host, with the keys from %s%nnext: %s"
                   .formatted(
@@ -275,7 +256,16 @@ public final class KitCommands {
               .next("use the kit for this group, or choose another directory with --dir"));
     }
 
+    private Opened fromBucket() throws IOException, RefusedException {
+      try (LoneBucket opened = bucket.open(shell, source, passphrase)) {
+        LoneBucket.Kit kit = opened.kit();
+        return new Opened(source, Optional.empty(), kit.key(), kit.content());
+      }
+    }
+
     private Opened newest() throws IOException, RefusedException {
+      if (source != null && StoreOptions.isAddress(source)) return fromBucket();
+      Path file = source == null ? null : Path.of(source);
       List<Path> files = new ArrayList<>(KitCopies.files(shell.layout()));
       if (file != null) files.addFirst(file);
       if (files.isEmpty())
@@ -286,14 +276,16 @@ public final class KitCommands {
                 .next(
                     "mount an archive's disk there, or specify the kit file: backstay kit"
                         + " restore FILE"));
-      char[] passphrase = passphrase("read " + files.getFirst());
+      char[] typed = passphrase.read(shell, "read " + files.getFirst());
       List<Opened> opened = new ArrayList<>();
       Optional<RefusedException> refused = Optional.empty();
       for (Path one : files) {
         try {
           byte[] content = Files.readAllBytes(one);
-          KitKey key = RecoveryKit.key(content, passphrase);
-          Opened candidate = new Opened(one, key, RecoveryKit.decrypted(content, key));
+          KitKey key = RecoveryKit.key(content, typed);
+          Opened candidate =
+              new Opened(
+                  one.toString(), Optional.of(one), key, RecoveryKit.decrypted(content, key));
           boolean isSameGroup =
               opened.isEmpty() || candidate.kit().group().equals(opened.getFirst().kit().group());
           if (isSameGroup) opened.add(candidate);

@@ -6,6 +6,7 @@ import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.connection.Failure;
+import io.backstay.client.status.BucketStatus;
 import io.backstay.client.status.Health;
 import io.backstay.client.status.Hops;
 import io.backstay.client.status.ServerDisk;
@@ -146,6 +147,7 @@ public final class StatusCommand extends ShellCommand {
       server
           .pool()
           .ifPresent(pool -> text.append("\n").append(new ServerPool(server.name(), pool).line()));
+    for (BucketStatus bucket : report.buckets()) text.append("\n").append(bucket.line());
     report.catalog().ifPresent(nodes -> text.append("\n").append(CatalogText.line(nodes)));
     if (!RestartServerCommand.outdated(report).isEmpty())
       text.append(

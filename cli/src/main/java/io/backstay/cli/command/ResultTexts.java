@@ -380,11 +380,15 @@ public final class ResultTexts {
   private static String text(Replicate.Result r) {
     if (r.way() == WorkResult.Way.NOTHING)
       return "%s: %s is already up to date at gid %d".formatted(r.volume(), r.to(), r.gid());
+    if (r.way() == WorkResult.Way.FETCH)
+      return "%1$s: %2$s has gid %3$d from %4$s (%5$s downloaded, %6$s); to restore it: backstay restore %1$s --gid %3$d --archive %2$s --to FILE"
+          .formatted(
+              r.volume(), r.to(), r.gid(), r.archive(), bytes(r.bytesSent()), seconds(r.seconds()));
     String way =
         switch (r.way()) {
           case DIFFS -> "their diffs";
           case BRIDGE -> "the differences";
-          case FULL, NOTHING -> "a full copy";
+          case FULL, NOTHING, FETCH -> "a full copy";
         };
     return "%s: %s now has all points up to gid %d (%d new, copied as %s, %s sent, %s)"
         .formatted(

@@ -1,6 +1,7 @@
 package io.backstay.cli.doctor;
 
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Quantity;
@@ -12,6 +13,7 @@ import io.backstay.diagnosis.Step;
 import io.backstay.model.RefusedException;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.Recover;
+import io.backstay.workflow.Replicate;
 import io.backstay.workflow.RunInput;
 import java.io.IOException;
 import java.time.Duration;
@@ -76,7 +78,8 @@ public final class RecoverCommand extends ShellCommand {
     ServerRepairs repairs = new ServerRepairs(shell, yes);
     Diagnosis found = shell.localGroup().diagnose(volume);
     List<String> repaired = new ArrayList<>(repairs.repair(found));
-    if (!repaired.isEmpty()) found = afterRepair(found);
+    // A replaced archive may have to fetch points, so it needs its buckets before anything else.
+    if (shell.localGroup().shareBuckets() || !repaired.isEmpty()) found = afterRepair(found);
     List<String> sent = repairs.sendAgain(found);
     repaired.addAll(sent);
     if (!sent.isEmpty()) found = afterSending();
@@ -164,6 +167,7 @@ public final class RecoverCommand extends ShellCommand {
     for (Problem problem : problems) {
       String name = problem.about();
       volumes.add(name);
+      noteDownload(problem);
       if (yes) agreed.put(name, _ -> true);
       String loses = problem.remedy().loses();
       if (!problem.remedy().needsApproval() || agreed.containsKey(name)) {
@@ -185,6 +189,18 @@ public final class RecoverCommand extends ShellCommand {
           .say("the recovery will wait for your approval: backstay recover approve " + name);
     try (var _ = shell.client().recoveries().approveWhenAsked(agreed)) {
       return run(input(volumes), RunPrinter.Stay.of(detach && agreed.isEmpty()));
+    }
+  }
+
+  /** One volume's missing point must not stop the recovery of the others. */
+  private void noteDownload(Problem problem) throws IOException, InterruptedException {
+    for (Step step : problem.remedy().steps()) {
+      if (!(step instanceof Step.Run(Replicate.Input copy))) continue;
+      try {
+        new DownloadNote(shell).before(copy.volume(), copy.archive(), copy.which());
+      } catch (RefusedException e) {
+        shell.note("%s: %s".formatted(copy.volume(), e.getMessage()));
+      }
     }
   }
 

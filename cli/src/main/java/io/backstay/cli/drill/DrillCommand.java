@@ -2,6 +2,7 @@ package io.backstay.cli.drill;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.cli.command.CommandRunner;
+import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.demo.DemoDirectory;
@@ -18,6 +19,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.policy.DurationText;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.RestoreDrill;
+import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +82,7 @@ public final class DrillCommand extends ShellCommand {
   @Option(
       names = "--archive",
       paramLabel = "SERVER",
-      description = "For 'restore': use this archive instead of the primary archive.")
+      description = "For 'restore': use this archive or bucket instead of the primary archive.")
   private String archive;
 
   @ArgGroup(exclusive = false)
@@ -154,7 +156,11 @@ public final class DrillCommand extends ShellCommand {
     if (!isRestore && (volume != null || archive != null))
       throw new ParameterException(
           spec.commandLine(), "--volume and --archive apply only to 'drill restore'");
-    if (isRestore) return run(new RestoreDrill.Input(volume, archive));
+    if (isRestore) {
+      var input = new RestoreDrill.Input(volume, archive);
+      new DownloadNote(shell).before(volume, archive, WhichPoint.NEWEST);
+      return run(input);
+    }
     List<Drill.Result> results =
         kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
     shell.output().list(results, () -> text(results));

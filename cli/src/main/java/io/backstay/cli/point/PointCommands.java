@@ -94,14 +94,14 @@ public final class PointCommands {
     @Option(names = "--last", paramLabel = "N", description = "List only the newest N points.")
     private Integer last;
 
-    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+    @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
     private String archive;
 
     @Override
     public Integer call() throws Exception {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
-      ArchivePoints from = shell.client().points().of(volume, archive);
+      ArchivePoints from = shell.client().points().ofCopy(volume, archive);
       List<String> aside = from.setAsideNames();
       ListPoints.Only which = snapshots ? ListPoints.Only.EXPLICIT : ListPoints.Only.ANY;
       Output.Pages<Point> pages = shell.output().new Pages<>(PointCommands::table);

@@ -1,5 +1,6 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.workflow.Replicate;
@@ -11,21 +12,23 @@ import picocli.CommandLine.Option;
 @Command(
     name = "replicate",
     description =
-        "Copy the points of a volume to another archive. The first run sends everything;"
-            + " later runs send only what is new. Points keep their gids, times and labels.",
+        "Copy the points of a volume to another archive or to a bucket. The first run sends everything;"
+            + " later runs send only what is new. Points keep their gids, times and labels. With --archive BUCKET, fetch one point from a bucket instead: the newest, or the one that you select.",
     footer = {
       "  backstay replicate vol0 --to a1",
       "  backstay replicate vol0 --to a1 --rate-limit 20MiB/s --detach",
       "  backstay replicate vol0 --to a1 --from newest",
       "  backstay replicate vol0 --to a1 --merge",
-      "  backstay replicate vol0 --to a1 --seed n1:/mnt/disk/vol0.img"
+      "  backstay replicate vol0 --to a1 --seed n1:/mnt/disk/vol0.img",
+      "  backstay replicate vol0 --to cloud",
+      "  backstay replicate vol0 --archive cloud --to a0 --gid 7"
     })
 public final class ReplicateCommand extends VolumeCommand {
   @Option(
       names = "--to",
       required = true,
       paramLabel = "SERVER",
-      description = "The archive that receives the points.")
+      description = "The archive or bucket that receives the points.")
   private String to;
 
   @Option(
@@ -54,12 +57,21 @@ public final class ReplicateCommand extends VolumeCommand {
   private boolean merge;
 
   @Mixin private BackupOptions options;
+  @Mixin private PointOptions point;
 
   @Override
   public Integer call() throws Exception {
     var input =
         new Replicate.Input(
-            volume, to, options.archive, options.rateLimit, from, seed, merge ? true : null);
+            volume,
+            to,
+            options.archive,
+            options.rateLimit,
+            from,
+            seed,
+            merge ? true : null,
+            point.isGiven() ? point.which(shell) : null);
+    new DownloadNote(shell).before(volume, options.archive, input.which());
     return run(input, options.stay());
   }
 }

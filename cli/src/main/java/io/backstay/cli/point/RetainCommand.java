@@ -28,7 +28,7 @@ public final class RetainCommand extends ShellCommand {
   @Parameters(paramLabel = "NAME", arity = "0..1", description = "Name of the volume.")
   private String volume;
 
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
   private String archive;
 
   @Option(

@@ -36,7 +36,7 @@ import picocli.CommandLine.Option;
       "  backstay retain set vol0 --keep-all"
     })
 public final class SetRetentionCommand extends VolumeCommand {
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
   private String archive;
 
   @Option(names = "--keep-last", paramLabel = "N", description = "The newest N points.")

@@ -1,5 +1,6 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.DownloadNote;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.status.ServerPool;
@@ -52,7 +53,7 @@ public final class VerifyCommand extends ShellCommand {
               + " of pools. Exit code 9: some data is still damaged.")
   private boolean full;
 
-  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.ARCHIVE)
+  @Option(names = "--archive", paramLabel = "SERVER", description = PointOptions.COPY)
   private String archive;
 
   @Option(
@@ -75,6 +76,7 @@ public final class VerifyCommand extends ShellCommand {
     VerifyRestore.Input input =
         new VerifyRestore.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive);
+    new DownloadNote(shell).before(volume, archive, which);
     return run(input, RunPrinter.Stay.of(detach));
   }
 

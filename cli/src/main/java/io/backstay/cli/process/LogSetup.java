@@ -64,6 +64,8 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     boolean debug = System.getenv("BACKSTAY_DEBUG") != null;
     var root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
     root.setLevel(server ? Level.INFO : debug ? Level.DEBUG : Level.OFF);
+    // At debug level, the S3 client would log the headers of its requests, with the access key.
+    context.getLogger("software.amazon.awssdk").setLevel(server ? Level.ERROR : Level.OFF);
     if (server) {
       for (String chatty : new String[] {"io.netty", "io.grpc", "io.temporal"}) {
         context.getLogger(chatty).setLevel(Level.WARN);

@@ -93,7 +93,7 @@ public final class PolicyCommands {
         names = "--copy",
         split = ",",
         paramLabel = "SERVER",
-        description = "Archives that receive a copy of each point.")
+        description = "Archives and buckets that receive a copy of each point.")
     private List<String> copies = List.of();
 
     @Option(

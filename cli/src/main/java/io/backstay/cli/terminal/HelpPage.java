@@ -28,7 +28,7 @@ public final class HelpPage extends Help {
           new Section("Restore", "restore file point export verify undelete"),
           new Section(
               "Schedules, copies and retention",
-              "policy schedule retain replicate synchronize primary"),
+              "policy schedule retain replicate bucket synchronize primary"),
           new Section("Hosts and servers", "host join catalog server operator kit notify log"),
           new Section("Disks and repair", "disk object repair"),
           new Section("When something fails", "doctor recover heal kick target drill test raft"),

@@ -42,6 +42,7 @@ class CheckTest {
         1,
         List.of(),
         List.of(),
+        List.of(),
         Optional.empty(),
         problems);
   }

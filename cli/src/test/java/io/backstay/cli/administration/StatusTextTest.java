@@ -151,6 +151,7 @@ class StatusTextTest {
         List.of(
             new Recoverable(
                 "old", Optional.empty(), "old~2026-11-20", "a0", NOW, NOW, T, Optional.of(4096L))),
+        List.of(),
         Optional.empty(),
         List.of());
   }

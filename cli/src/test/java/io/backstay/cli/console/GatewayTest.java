@@ -522,7 +522,8 @@ class GatewayTest {
             Map.of(),
             List.of("ca/ca.crt"),
             List.of(),
-            "/");
+            "/",
+            List.of());
     HostReport report = new HostReport(node, directory, false, facts, Map.of());
     return group
         .gateway("g0")

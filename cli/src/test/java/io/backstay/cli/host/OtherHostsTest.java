@@ -246,7 +246,7 @@ class OtherHostsTest {
     catalog.close();
 
     Layout anew = new Layout(directory.resolve("anew"));
-    new CopiesElsewhere(now).fetch(old, directory.resolve("old.kit"), anew);
+    new CopiesElsewhere(now).fetch(old, Optional.of(directory.resolve("old.kit")), anew);
     assertThat(anew.directory().toFile().list()).containsExactly("operator");
     assertThat(RemovedSince.find(anew, old).servers()).containsExactly("a0");
   }
@@ -266,7 +266,7 @@ class OtherHostsTest {
     archive.close();
     Layout anew = new Layout(directory.resolve("anew"));
 
-    new CopiesElsewhere(now).fetch(old, disk.resolve("recovery.kit"), anew);
+    new CopiesElsewhere(now).fetch(old, Optional.of(disk.resolve("recovery.kit")), anew);
 
     assertThat(RemovedSince.find(anew, old).servers()).containsExactly("a0");
   }

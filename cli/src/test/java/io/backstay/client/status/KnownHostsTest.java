@@ -111,7 +111,8 @@ class KnownHostsTest {
         Map.of(),
         List.of(),
         List.of(),
-        "/g/restores");
+        "/g/restores",
+        List.of());
   }
 
   private static HostReport report(String host, HostFacts facts) {
@@ -166,7 +167,8 @@ class KnownHostsTest {
             Map.of(),
             List.of(),
             List.of(),
-            "/");
+            "/",
+            List.of());
 
     assertThat(about("a1", report("h2", facts)).remedy().task())
         .contains("run 'backstay doctor' on h2");
@@ -202,6 +204,7 @@ class KnownHostsTest {
             List.of(),
             Optional.of(nodes),
             StatusReport.State.UP,
+            List.of(),
             List.of(),
             List.of(),
             Optional.empty());

@@ -1,8 +1,8 @@
 package io.backstay.client.connection;
 
+import io.backstay.model.Explained;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.model.RefusedException;
 import io.backstay.seam.InUseException;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.wdiff.MalformedDiffException;
@@ -54,7 +54,7 @@ public record Failure(
   /** Converts an exception thrown by a command to a failure. */
   public static Failure of(Throwable thrown, String attempted) {
     return switch (thrown) {
-      case RefusedException refused -> of(refused.refusal()).orAttempted(attempted);
+      case Explained refused -> of(refused.refusal()).orAttempted(attempted);
       case UnreachableException unreachable
           when unreachable.getCause() instanceof NoOperatorKeyException key ->
           of(

@@ -1,5 +1,6 @@
 package io.backstay.client.machine;
 
+import io.backstay.client.connection.BucketCalls;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.run.Follower;
 import io.backstay.client.run.RunClient;
@@ -17,6 +18,7 @@ import io.backstay.policy.MachineChanges;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
+import io.backstay.wire.Servers;
 import io.backstay.workflow.ForEachVolume;
 import io.backstay.workflow.HashBackup;
 import io.backstay.workflow.MachineRuns;
@@ -86,7 +88,7 @@ public record MachineAddition(
     String name = one.map(found -> found.machine().prefix()).orElse(POLICY_OF_ALL);
     String selection = Names.MACHINE + (one.isPresent() ? name : "*");
     Optional<NewPolicy> wanted = policy.map(create -> create.apply(name, selection));
-    if (wanted.isPresent()) requireArchives(view, wanted.get().copies());
+    if (wanted.isPresent()) requireCopies(connection.servers(), view, wanted.get().copies());
 
     List<String> warnings = new ArrayList<>();
     var include =
@@ -121,6 +123,12 @@ public record MachineAddition(
           runs.start(
               new ForEachVolume.Input(
                   policy.volumes(), Replicate.class.getSimpleName(), Map.of("to", archive))));
+  }
+
+  private static void requireCopies(Servers servers, CatalogView view, List<String> copies)
+      throws RefusedException, IOException, InterruptedException {
+    for (String copy : copies)
+      if (!new BucketCalls(servers).mayExist(copy)) requireArchives(view, List.of(copy));
   }
 
   private static void requireArchives(CatalogView view, List<String> archives)

@@ -1,13 +1,16 @@
 package io.backstay.client.point;
 
+import io.backstay.client.connection.BucketCalls;
 import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.ArchiveChoice;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointChoice;
 import io.backstay.policy.PointSource;
+import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.ListVolumes;
 import io.backstay.wire.Reply;
@@ -30,8 +33,14 @@ public final class ArchivePoints {
   private final Servers servers;
   private final String archive;
   private final String volume;
+  private final Optional<String> bucket;
 
   public ArchivePoints(Servers servers, String archive, String volume) {
+    this(servers, archive, volume, Optional.empty());
+  }
+
+  private ArchivePoints(Servers servers, String archive, String volume, Optional<String> bucket) {
+    this.bucket = bucket;
     this.servers = servers;
     this.archive = archive;
     this.volume = volume;
@@ -44,6 +53,15 @@ public final class ArchivePoints {
       throws RefusedException, IOException, InterruptedException {
     String archive = ArchiveChoice.of(servers.catalog(), record, Optional.ofNullable(named)).name();
     return new ArchivePoints(servers, archive, record.volume());
+  }
+
+  /** Like {@link #of}, but also accepts a bucket, whose points an archive then lists. */
+  static ArchivePoints ofCopy(Servers servers, ProtectionRecord record, String named)
+      throws RefusedException, IOException, InterruptedException {
+    if (!BucketChoice.mayBeBucket(servers.catalog(), named)) return of(servers, record, named);
+    String archive =
+        new BucketCalls(servers).choice(new ListVolumes(record.volume())).forListing(named, record);
+    return new ArchivePoints(servers, archive, record.volume(), Optional.of(named));
   }
 
   /**
@@ -79,7 +97,11 @@ public final class ArchivePoints {
    */
   public ChosenPoint choose(PointChoice.Wanted wanted)
       throws RefusedException, IOException, InterruptedException {
-    return PointChoice.find(volume, wanted, which -> page(which).points());
+    try {
+      return PointChoice.find(volume, wanted, which -> page(which).points());
+    } catch (RefusedException e) {
+      throw bucket.map(name -> BucketChoice.explained(e, volume, name)).orElse(e);
+    }
   }
 
   /** Passes all matching points to the visitor, page by page. Only the first page may be empty. */
@@ -135,6 +157,7 @@ public final class ArchivePoints {
 
   /** Names of the copies of this volume that the archive has quarantined (rule J4). */
   public List<String> setAsideNames() throws RefusedException, IOException, InterruptedException {
+    if (bucket.isPresent()) return List.of();
     return servers.ask(archive, new ListVolumes(), Reply.Volumes.class).volumes().stream()
         .filter(facts -> facts.newest().isPresent())
         .map(Reply.VolumeFacts::volume)
@@ -144,6 +167,8 @@ public final class ArchivePoints {
 
   private Reply.Points page(ListPoints which)
       throws RefusedException, IOException, InterruptedException {
-    return servers.ask(archive, which, Reply.Points.class);
+    if (bucket.isEmpty()) return servers.ask(archive, which, Reply.Points.class);
+    return new BucketCalls(servers)
+        .ask(archive, new BucketCommand.ListBucketPoints(bucket.get(), which), Reply.Points.class);
   }
 }

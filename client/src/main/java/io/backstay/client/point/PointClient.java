@@ -4,6 +4,7 @@ import io.backstay.client.connection.Partial;
 import io.backstay.client.connection.ServerAnswers;
 import io.backstay.client.connection.VolumeRecords;
 import io.backstay.model.OperationReport;
+import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
@@ -11,6 +12,7 @@ import io.backstay.model.Timeline;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ArchiveChoice;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointChoice;
 import io.backstay.seam.Time;
@@ -47,6 +49,12 @@ public final class PointClient {
   public ArchivePoints of(String volume, String archive)
       throws RefusedException, IOException, InterruptedException {
     return ArchivePoints.of(servers, VolumeRecords.find(servers, volume), archive);
+  }
+
+  /** Like {@link #of}, but the name may also be that of a bucket. */
+  public ArchivePoints ofCopy(String volume, String name)
+      throws RefusedException, IOException, InterruptedException {
+    return ArchivePoints.ofCopy(servers, VolumeRecords.find(servers, volume), name);
   }
 
   /** Like {@link #of}, but if the primary archive is unreachable, another one is chosen. */
@@ -111,6 +119,19 @@ public final class PointClient {
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = VolumeRecords.find(servers, volume);
     return ArchivePoints.of(servers, record, archive).choose(which.wanted(record));
+  }
+
+  /**
+   * Finds a point in a bucket. Its {@code storedBytes} is the size of its download.
+   *
+   * @return empty if the name is null or that of a server
+   */
+  public Optional<Point> findInBucket(String volume, WhichPoint which, String name)
+      throws RefusedException, IOException, InterruptedException {
+    if (name == null || !BucketChoice.mayBeBucket(servers.catalog(), name)) return Optional.empty();
+    ProtectionRecord record = VolumeRecords.find(servers, volume);
+    return Optional.of(
+        ArchivePoints.ofCopy(servers, record, name).choose(which.wanted(record)).point());
   }
 
   /** Which point would be restored, and what is at the target now. */
@@ -225,7 +246,7 @@ public final class PointClient {
                   "restore",
                   report.started(),
                   report.volume(),
-                  report.server(),
+                  drilled.bucket().orElse(report.server()),
                   drilled.machine(),
                   drilled.gid(),
                   drilled.ageSeconds(),

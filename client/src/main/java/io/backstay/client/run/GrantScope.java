@@ -7,6 +7,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RestoreInPlace;
 import io.backstay.model.Work;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.RestorePlan;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.Apply;
@@ -45,8 +46,9 @@ public record GrantScope(String command, String target, Optional<String> server)
       case Merge.Input merge ->
           new GrantScope("merge", merge.target(), at(merge.archive(), record));
       case SetRetention.Input set -> {
-        var work = new Work.SetRetention(Optional.ofNullable(set.policy()), Optional.empty());
-        yield new GrantScope("retain", work.target(), at(set.archive(), record));
+        yield BucketChoice.mayBeBucket(group, set.archive())
+            ? new GrantScope("retain", set.inBucket(set.archive()).target(), Optional.empty())
+            : new GrantScope("retain", set.atArchive().target(), at(set.archive(), record));
       }
       case RestoreSource.Input _ ->
           new GrantScope(RestoreInPlace.COMMAND, "", Optional.of(record.storage()));

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * A backup, replication and retention policy for many volumes, stored as a set of schedules that
@@ -23,7 +24,7 @@ import java.util.Optional;
  * @param volumes names and patterns, separated by commas
  * @param interval time between backups; must be at least one minute
  * @param keep empty to keep all points
- * @param copies archives that receive a copy of each point
+ * @param copies archives and buckets that receive a copy of each point
  * @param atOnce maximum number of volumes processed concurrently on each storage server; empty for
  *     the default
  * @param repairAfter how long an archive must be down before its volumes get a new copy elsewhere;
@@ -73,7 +74,9 @@ public record NewPolicy(
             .map(ServerRecord::name)
             .sorted()
             .toList();
-    for (String archive : archives.size() > 1 ? archives : List.<String>of())
+    Stream<String> buckets = copies.stream().filter(copy -> !archives.contains(copy));
+    for (String archive :
+        Stream.concat(archives.size() > 1 ? archives.stream() : Stream.empty(), buckets).toList())
       schedules.add(
           schedule(
               name + "-keep-" + archive,

@@ -1,6 +1,7 @@
 package io.backstay.client.schedule;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.backstay.client.connection.BucketCalls;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.VolumeRecords;
 import io.backstay.client.point.ArchivePoints;
@@ -15,8 +16,11 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.RetentionSchedules;
+import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
 import io.backstay.workflow.Retain;
@@ -31,7 +35,8 @@ import java.util.Optional;
 
 /**
  * Retention policies: which points an archive keeps. Each copy of a volume has its own policy. An
- * {@code archive} parameter is a server name, or null for the volume's primary archive.
+ * {@code archive} parameter is the name of an archive or a bucket, or null for the volume's primary
+ * archive.
  */
 public final class RetentionClient {
   private final Connection connection;
@@ -71,8 +76,8 @@ public final class RetentionClient {
     String at = archive(record, archive);
     Optional<RetentionPolicy> shared =
         SharedRetentions.policy(new CatalogSchedules(servers).all(), record, at);
-    return RemovalPreview.ask(
-        servers, volume, at, new Command.PlanRetention(volume, Optional.empty(), shared, listFrom));
+    return preview(
+        record, at, new Command.PlanRetention(volume, Optional.empty(), shared, listFrom));
   }
 
   /** What the given policy would remove now. */
@@ -80,8 +85,27 @@ public final class RetentionClient {
       String volume, String archive, RetentionPolicy policy, long listFrom)
       throws RefusedException, IOException, InterruptedException {
     var plan = new Command.PlanRetention(volume, Optional.of(policy), Optional.empty(), listFrom);
-    return RemovalPreview.ask(
-        servers, volume, archive(VolumeRecords.find(servers, volume), archive), plan);
+    ProtectionRecord record = VolumeRecords.find(servers, volume);
+    return preview(record, archive(record, archive), plan);
+  }
+
+  private RemovalPreview preview(ProtectionRecord record, String copy, Command.PlanRetention plan)
+      throws RefusedException, IOException, InterruptedException {
+    if (record.copies().contains(copy))
+      return RemovalPreview.ask(servers, record.volume(), copy, plan);
+    var fates =
+        servers.ask(
+            actingFor(copy, record),
+            new BucketCommand.PlanBucketRetention(copy, plan),
+            Reply.Fates.class);
+    return new RemovalPreview(record.volume(), copy, fates.summary());
+  }
+
+  private String actingFor(String bucket, ProtectionRecord record)
+      throws RefusedException, IOException, InterruptedException {
+    return new BucketCalls(servers)
+        .choice(new Command.ListVolumes(record.volume()))
+        .forVolume(bucket, record);
   }
 
   /** Removes the points that the current policy does not keep. */
@@ -131,7 +155,10 @@ public final class RetentionClient {
 
   private String archive(ProtectionRecord record, String named)
       throws RefusedException, IOException, InterruptedException {
-    return ArchivePoints.of(servers, record, named).archive();
+    if (!BucketChoice.mayBeBucket(servers.catalog(), named))
+      return ArchivePoints.of(servers, record, named).archive();
+    actingFor(named, record); // Refuses an unknown name.
+    return named;
   }
 
   /** Returns false if the copy already has a schedule. */

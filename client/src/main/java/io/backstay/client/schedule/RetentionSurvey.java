@@ -7,12 +7,14 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.RetentionSchedules;
 import io.backstay.seam.Time;
+import io.backstay.wire.BucketFacts;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.worker.CatalogSchedules;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -50,6 +52,12 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
 
   /** An archive that has not received the volume yet has no policy for it. */
   private Optional<Reply.RetentionFacts> facts(ProtectionRecord record, String archive) {
+    if (!record.copies().contains(archive))
+      return heard.values().stream()
+          .flatMap(
+              all -> all.bucket(archive).flatMap(bucket -> bucket.copy(record.volume())).stream())
+          .max(Comparator.comparing(copy -> copy.uploaded().orElse(Instant.MIN)))
+          .map(BucketFacts.Copy::retention);
     return Optional.ofNullable(heard.get(archive))
         .map(all ->
             all.find(record.volume())

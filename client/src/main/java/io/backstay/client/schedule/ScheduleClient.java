@@ -1,5 +1,6 @@
 package io.backstay.client.schedule;
 
+import io.backstay.client.connection.BucketCalls;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.Partial;
@@ -83,7 +84,9 @@ public final class ScheduleClient {
                     .atOnce()
                     .or(() -> Optional.of(1).filter(_ -> schedule.kind() == RunKind.DRILL_VM)));
 
-    List<IdleSchedule> idle = IdleSchedule.of(record, all.servers().catalog());
+    Optional<String> copy = IdleSchedule.copyOf(record);
+    boolean isForBucket = copy.isPresent() && new BucketCalls(all.servers()).mayExist(copy.get());
+    List<IdleSchedule> idle = IdleSchedule.of(record, all.servers().catalog(), _ -> isForBucket);
     for (IdleSchedule one : idle)
       if (one.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
         throw new RefusedException(

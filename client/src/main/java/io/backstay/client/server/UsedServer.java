@@ -59,7 +59,7 @@ final class UsedServer {
     } catch (IOException e) {
       return;
     }
-    if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes))) return;
+    if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes, _))) return;
     Set<String> known = servers.catalog().volumes().keySet();
     for (Reply.VolumeFacts volume : volumes) {
       if (known.contains(volume.volume()) || volume.log().isEmpty()) continue;

@@ -51,7 +51,7 @@ record GroupDiagnosis(
     String catalog = host().catalog().name();
     HostFacts first = hosts.factsOf(catalog);
     ServerProblems byServer = new ServerProblems(servers, hosts);
-    Site site = new Site(first.restores(), byServer::starting);
+    Site site = new Site(first.restores(), byServer::starting, first.buckets());
     Condition itsRecord =
         first.missing().containsKey(catalog) && !servers.isReplicated()
             ? Condition.LOST

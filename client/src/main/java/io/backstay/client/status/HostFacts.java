@@ -29,6 +29,7 @@ import java.util.Optional;
  * @param damagedFiles keys and configuration files that are missing or damaged
  * @param misusedInvitations hosts whose invitation was also used with a different key
  * @param restores directory in which a restore needs no signature
+ * @param buckets names of the group's buckets; known only on the first host
  */
 public record HostFacts(
     Map<String, LocalProcess> processes,
@@ -40,7 +41,8 @@ public record HostFacts(
     Map<String, Instant> lastSeen,
     List<String> damagedFiles,
     List<String> misusedInvitations,
-    String restores) {
+    String restores,
+    List<String> buckets) {
   public static final String TEMPORAL = Peer.TEMPORAL;
   public static final String SUPERVISOR = "supervisor";
   public static final String UPKEEP = "upkeep";

@@ -20,6 +20,7 @@ import java.util.function.Predicate;
  * @param temporal the state of the server that runs the workflows
  * @param running operations in progress
  * @param unprotected virtual machines that have no backup
+ * @param buckets empty if the viewer's pass covers only some volumes
  * @param directory what commands on the first host need as {@code --dir}, if anything
  */
 public record Overview(
@@ -34,6 +35,7 @@ public record Overview(
     StatusReport.State temporal,
     List<CurrentOperation> running,
     List<Unprotected> unprotected,
+    List<BucketStatus> buckets,
     Optional<String> directory) {
 
   /** Whether a row is a single volume, or a virtual machine with all its disks. */
@@ -103,6 +105,7 @@ public record Overview(
           report.temporal().state(),
           List.of(),
           List.of(),
+          report.buckets(),
           Optional.empty());
     return new OverviewFacts(report, catalog.get(), reports).overview();
   }
@@ -127,6 +130,7 @@ public record Overview(
         Optional.empty(),
         temporal,
         running.stream().filter(one -> volumes.test(one.volume())).toList(),
+        List.of(),
         List.of(),
         directory);
   }

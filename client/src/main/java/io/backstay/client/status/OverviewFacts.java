@@ -61,6 +61,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         report.temporal().state(),
         report.operations(),
         unprotected(byRow.keySet()),
+        report.buckets(),
         directory(first()).map(Path::toString));
   }
 

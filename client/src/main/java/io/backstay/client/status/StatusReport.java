@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  * @param protocol the version that the group uses (rule N12)
  * @param simulated the simulated failures
  * @param deleted volumes and points that can be undeleted, newest first
+ * @param buckets the buckets that reachable archives use
  * @param newCopies what a worker reports about lost archives; empty if no worker can tell
  * @param serverProblems problems of servers, in repair order
  */
@@ -49,6 +50,7 @@ public record StatusReport(
     @JsonIgnore int protocol,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SimulatedFailure> simulated,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Recoverable> deleted,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketStatus> buckets,
     @JsonIgnore Optional<NewCopyFacts> newCopies,
     @JsonIgnore List<Problem> serverProblems) {
   /**
@@ -83,6 +85,7 @@ public record StatusReport(
         protocol,
         simulated,
         deleted,
+        buckets,
         newCopies,
         problems);
   }

@@ -11,6 +11,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
+import io.backstay.policy.BucketChoice;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.seam.Gate;
@@ -149,6 +150,9 @@ public final class Survey {
     List<Problem> ofSources = new ArrayList<>(known.map(MovedSources::in).orElse(List.of()));
     known.ifPresent(
         view -> ofSources.addAll(new MachineProblems(view, machines, schedules, now).all()));
+    for (Problem one :
+        BucketProblems.in(volumes, known.map(CatalogView::volumes).orElse(Map.of()), now))
+      ofSources.add(host.isFirst() ? one : one.givenAt(host.catalog().host()));
     Map<Boolean, List<Problem>> byScope =
         ofSources.stream().collect(Collectors.partitioningBy(one -> one.on().volume().isPresent()));
     GroupDiagnosis.Result diagnosis =
@@ -209,7 +213,8 @@ public final class Survey {
     List<Problem> problems = new ArrayList<>(OverdueScrubs.in(volumes, time.now()));
     // If Temporal is down, the problems that workers report are only symptoms.
     if (facts.containsKey(HostFacts.TEMPORAL)) problems.addAll(RunProblems.of(workers));
-    known.ifPresent(view -> problems.addAll(RunProblems.of(schedules, view)));
+    known.ifPresent(
+        view -> problems.addAll(RunProblems.of(schedules, new BucketChoice(view, volumes))));
     newCopies()
         .flatMap(told -> NewCopyProblems.of(told, volumes::containsKey))
         .ifPresent(problems::add);
@@ -371,6 +376,7 @@ public final class Survey {
         known.map(view -> Protocol.inUse(view.servers())).orElse(Protocol.VERSION_MAX),
         hosts.factsOf(host.catalog().name()).simulated(),
         Recoverable.in(volumes),
+        BucketStatus.in(volumes),
         newCopies(),
         List.of());
   }

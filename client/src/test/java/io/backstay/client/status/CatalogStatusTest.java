@@ -131,6 +131,7 @@ class CatalogStatusTest {
             1,
             List.of(),
             List.of(),
+            List.of(),
             Optional.empty(),
             List.of());
     return new NodeProblems(group(), status(), facts(), report).all();

@@ -91,7 +91,8 @@ public final class HostReports implements HostProbe {
         lastSeen,
         List.of(),
         List.of(),
-        Site.UNKNOWN.restores());
+        Site.UNKNOWN.restores(),
+        List.of());
   }
 
   @Override

@@ -4,6 +4,7 @@ import io.backstay.authority.WebCertificate;
 import io.backstay.client.status.Host;
 import io.backstay.client.status.HostFacts;
 import io.backstay.client.status.HostProbe;
+import io.backstay.host.bucket.BucketFiles;
 import io.backstay.host.group.ActiveRole;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupFile;
@@ -64,7 +65,8 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
         Confirmations.read(layout.confirmations()).all(),
         new GroupFiles(layout).broken(),
         List.copyOf(new MisusedInvitations(layout).hosts()),
-        layout.restores().toString());
+        layout.restores().toString(),
+        new BucketFiles(layout).names());
   }
 
   private boolean runsTemporal() {

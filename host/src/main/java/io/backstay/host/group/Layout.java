@@ -60,6 +60,13 @@ public record Layout(Path directory) {
     return directory.resolve("operator");
   }
 
+  /**
+   * The settings of the group's buckets, with their keys and credentials; only on the first host.
+   */
+  public Path buckets() {
+    return operator().resolve("buckets");
+  }
+
   public Path config(String server) {
     return directory.resolve("configs").resolve(server + ".json");
   }

@@ -52,7 +52,7 @@ public final class CopiesElsewhere {
    *
    * @param kitFile if it is on a disk of a pool, the copy next to it counts too
    */
-  public void fetch(RecoveryKit kit, Path kitFile, Layout into)
+  public void fetch(RecoveryKit kit, Optional<Path> kitFile, Layout into)
       throws IOException, InterruptedException {
     if (kit.catalog().isEmpty()) return;
     // The requests need the kit's keys, which must not be installed in the group's directory yet.
@@ -62,7 +62,8 @@ public final class CopiesElsewhere {
       Optional<CatalogCopy> here = newestIn(into, kit.group());
       List<CatalogCopy> copies = new ArrayList<>(copies(new Layout(keys), kit.catalog().get()));
       Authority authority = authority(new Layout(keys), kit.group());
-      copies.addAll(CatalogCopies.proven(nextTo(kitFile).stream().toList(), authority));
+      if (kitFile.isPresent())
+        copies.addAll(CatalogCopies.proven(nextTo(kitFile.get()).stream().toList(), authority));
       if (here.isPresent()) storeLater(copies, here.get(), into);
       else storeNewest(copies.stream(), kit.catalog().get(), into);
     } finally {

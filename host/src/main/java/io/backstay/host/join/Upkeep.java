@@ -2,6 +2,7 @@ package io.backstay.host.join;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
+import io.backstay.host.bucket.BucketSetup;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Operators;
@@ -22,6 +23,7 @@ import io.backstay.wire.Servers;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,10 +31,14 @@ import org.slf4j.LoggerFactory;
 /**
  * Distributes files that only the first host can create (rule N5). Servers on other hosts get the
  * newest recovery kit, and a new certificate halfway through the old one's lifetime. All servers
- * also get the newest operator list. Unreachable servers are retried in the next round.
+ * also get the newest operator list, and archives the settings of their buckets. Unreachable
+ * servers are retried in the next round.
  */
 public final class Upkeep {
   private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
+
+  private static final int BUCKET_TRIES_MAX = 6;
+  private static final Duration BUCKET_RETRY = Duration.ofSeconds(5);
 
   private final Layout layout;
   private final Group.Opening connection;
@@ -76,6 +82,10 @@ public final class Upkeep {
         LOG.error("{} on {}: {}", server.name(), server.node(), e.refusal());
       }
     }
+    // The supervisor starts this when the group changes, so a new archive may still be starting.
+    BucketSetup buckets = new BucketSetup(layout, servers, time);
+    for (int tries = 1; !buckets.share().isEmpty() && tries < BUCKET_TRIES_MAX; tries++)
+      time.sleep(BUCKET_RETRY);
   }
 
   /** The node supplies the old certificate, so check that it is ours and has the listed key. */

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
@@ -55,6 +56,11 @@ public final class KitKey {
     byte[] secret = new byte[KEY_BYTES];
     random.nextBytes(secret);
     return new KitKey(new byte[SALT_BYTES], secret);
+  }
+
+  /** Whether this key was derived from the passphrase. */
+  public boolean isFrom(char[] passphrase) {
+    return MessageDigest.isEqual(secret, of(passphrase, salt).secret);
   }
 
   public boolean hasPassphrase() {

@@ -1,5 +1,7 @@
 package io.backstay.host.kit;
 
+import io.backstay.authority.Authority;
+import io.backstay.authority.Pem;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -92,6 +94,11 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     return Cbor.json().readTree(files.get("group.json")).path("group").asText();
   }
 
+  /** Checks the signatures of the kit's group. */
+  public Authority authority() throws IOException {
+    return new Authority(group(), Pem.certificate(files.get("ca/ca.crt"), "the recovery kit"));
+  }
+
   /** The catalog's records at the time the kit was created. Their revision is the kit's version. */
   public Optional<CatalogCopy> catalog() {
     return Optional.ofNullable(files.get(CATALOG_COPY))
@@ -107,6 +114,28 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     return own.keySet().equals(elements.keySet())
         && own.entrySet().stream()
             .allMatch(file -> Arrays.equals(file.getValue(), elements.get(file.getKey())));
+  }
+
+  /** Changes with the files and with the passphrase, but not with the time. */
+  public String digest(KitKey key) {
+    return Cbor.hash(List.of(files, key.salt()));
+  }
+
+  /** This kit with a file added or replaced. */
+  public RecoveryKit with(String name, byte[] content) {
+    SortedMap<String, byte[]> all = new TreeMap<>(files);
+    all.put(name, content);
+    return new RecoveryKit(made, all);
+  }
+
+  public RecoveryKit with(CatalogCopy catalog) {
+    return with(CATALOG_COPY, catalog.encode());
+  }
+
+  public RecoveryKit withoutCatalog() {
+    SortedMap<String, byte[]> all = new TreeMap<>(files);
+    all.remove(CATALOG_COPY);
+    return new RecoveryKit(made, all);
   }
 
   public byte[] encrypted(KitKey key, RandomGenerator random) throws IOException {

@@ -126,7 +126,12 @@ public final class Supervisor {
     SideProcess invitations =
         side("invitations", ADMIT_EVERY, () -> holdsAny(layout.invitations()), "server", "admit");
     SideProcess upkeep =
-        side("upkeep", UPKEEP_EVERY, () -> hasOtherHosts(layout), "server", "upkeep");
+        side(
+            "upkeep",
+            UPKEEP_EVERY,
+            () -> hasOtherHosts(layout) || Files.isDirectory(layout.buckets()),
+            "server",
+            "upkeep");
     HostRole role = new HostRole(layout, new Stop(processes, time), time);
     // Joining replaces this supervisor, and the next one must have the same lifetime.
     List<String> joining = new ArrayList<>(List.of("join", "--offered"));

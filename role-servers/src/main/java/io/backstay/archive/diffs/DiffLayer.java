@@ -141,6 +141,13 @@ public final class DiffLayer implements Closeable {
     return newest;
   }
 
+  /**
+   * A part of a range that one diff has written or zeroed.
+   *
+   * @param at its position in bytes from the start of the range
+   */
+  public record Part(int at, int bytes, boolean isZeroes) {}
+
   /** The diffs' data for one range. Bit i of a mask stands for the i-th 64 KiB block. */
   public final class Overlay {
     private final long offset;
@@ -184,6 +191,13 @@ public final class DiffLayer implements Closeable {
 
     public boolean isEmpty() {
       return extents.isEmpty();
+    }
+
+    /** The parts of the range that the diffs contain, in order. */
+    public List<Part> parts() {
+      return extents.stream()
+          .map(one -> new Part(at(one), bytes(one), one.content() instanceof Extent.Zeroes))
+          .toList();
     }
 
     /** Mask of the blocks that the diffs cover at least partly. */

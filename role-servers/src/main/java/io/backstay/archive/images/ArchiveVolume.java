@@ -25,6 +25,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The metadata of one volume at an archive. Each update replaces all of it, so one write creates or
@@ -87,6 +88,7 @@ public record ArchiveVolume(
               new StateTable.Row<>(State.SYNC_READY, OperationKind.RESIZE, State.SYNC_READY),
               new StateTable.Row<>(State.SYNC_READY, OperationKind.SET_VOLUME, State.SYNC_READY),
               new StateTable.Row<>(State.SYNC_READY, OperationKind.SET_RETENTION, State.SYNC_READY),
+              new StateTable.Row<>(State.SYNC_READY, OperationKind.BUCKET, State.SYNC_READY),
               new StateTable.Row<>(State.SYNC_READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
               new StateTable.Row<>(State.ARCHIVED, OperationKind.FULL_BACKUP, State.ARCHIVED),
               new StateTable.Row<>(State.ARCHIVED, OperationKind.HASH_BACKUP, State.ARCHIVED),
@@ -101,6 +103,7 @@ public record ArchiveVolume(
               new StateTable.Row<>(State.ARCHIVED, OperationKind.RESIZE, State.ARCHIVED),
               new StateTable.Row<>(State.ARCHIVED, OperationKind.SET_VOLUME, State.ARCHIVED),
               new StateTable.Row<>(State.ARCHIVED, OperationKind.SET_RETENTION, State.ARCHIVED),
+              new StateTable.Row<>(State.ARCHIVED, OperationKind.BUCKET, State.ARCHIVED),
               new StateTable.Row<>(State.ARCHIVED, OperationKind.CLEAR_VOLUME, State.CLEAR)));
 
   public ArchiveVolume {
@@ -286,6 +289,17 @@ public record ArchiveVolume(
     });
   }
 
+  /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
+  public ArchiveVolume insert(Image image) {
+    return with(Stream.concat(images.stream(), Stream.of(image)).toList())
+        .change(fields -> fields.partial = Optional.empty());
+  }
+
+  /** Makes sure that no later point gets a gid below this one. */
+  public ArchiveVolume issuingFrom(long gid) {
+    return change(fields -> fields.nextGid = Math.max(nextGid, gid));
+  }
+
   /** Whether an image of this session is being received. */
   public boolean isComing(Session session) {
     return partial
@@ -336,10 +350,7 @@ public record ArchiveVolume(
   }
 
   public Reply.RetentionFacts retentionFacts(Instant now) {
-    return new Reply.RetentionFacts(
-        retention,
-        policies.automaticFrom(),
-        policies.waiting(now).stream().map(PolicyHistory.Replaced::until).max(Instant::compareTo));
+    return policies.facts(retention, now);
   }
 
   /** Records that a run uses this shared policy, unless the volume has a policy of its own. */

@@ -1,6 +1,7 @@
 package io.backstay.archive.images;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.model.BucketWork;
 import io.backstay.model.Heal;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
@@ -72,6 +73,9 @@ public record CheckResults(
 
   /** Whether the operation found damage. */
   public static boolean isDoubt(LedgerEntry entry) {
+    // Of all bucket work, only an upload reads the archive's own data.
+    if (entry.work() instanceof BucketWork && !(entry.work() instanceof BucketWork.UploadPoints))
+      return false;
     Optional<RefusalCode> code = entry.refusal().map(Refusal::code);
     return code.equals(Optional.of(RefusalCode.CORRUPT))
         || code.equals(Optional.of(RefusalCode.VERIFICATION_FAILED));

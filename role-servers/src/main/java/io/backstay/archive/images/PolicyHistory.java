@@ -10,6 +10,7 @@ import io.backstay.volume.Ledger;
 import io.backstay.volume.LedgerEntry;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -65,8 +66,17 @@ public record PolicyHistory(
     return replaced.stream().filter(one -> now.isBefore(one.until)).toList();
   }
 
+  /**
+   * @param own the copy's own current policy
+   */
+  public Reply.RetentionFacts facts(Optional<RetentionPolicy> own, Instant now) {
+    return new Reply.RetentionFacts(
+        own, automaticFrom, waiting(now).stream().map(Replaced::until).max(Instant::compareTo));
+  }
+
   /** Returns the history after a change of the volume's own policy. Empty means no policy. */
-  PolicyHistory set(Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
+  public PolicyHistory set(
+      Optional<RetentionPolicy> from, Optional<RetentionPolicy> to, Instant now) {
     Optional<RetentionPolicy> before = from.or(() -> shared);
     boolean isFirst = before.isEmpty() && lastSet.isEmpty();
     Instant first = now.plus(FIRST_RUN_AFTER);
@@ -81,7 +91,7 @@ public record PolicyHistory(
    * Returns the history after a run supplies this shared policy. If two shared policies cover the
    * volume, they replace each other daily, so the points of both are kept.
    */
-  PolicyHistory sharing(RetentionPolicy policy, Instant now) {
+  public PolicyHistory sharing(RetentionPolicy policy, Instant now) {
     if (shared.equals(Optional.of(policy))) return this;
     return new PolicyHistory(
         lastSet,

@@ -21,7 +21,10 @@ final class ActiveIntakes {
   private final Condition ended = lock.newCondition();
   private final Map<String, Active> active = new HashMap<>();
 
-  private record Active(String operation, Channel channel) {}
+  /**
+   * @param stop makes the transfer end soon
+   */
+  private record Active(String operation, Runnable stop) {}
 
   interface Check {
     void run() throws RefusedException;
@@ -37,7 +40,7 @@ final class ActiveIntakes {
   void displace(String volume) throws InterruptedException {
     try (var _ = lock.hold()) {
       while (active.containsKey(volume)) {
-        active.get(volume).channel.close();
+        active.get(volume).stop.run();
         ended.await();
       }
     }
@@ -57,11 +60,24 @@ final class ActiveIntakes {
         if (open.source() instanceof ImageSource.Replica replica
             && !other.operation.equals(open.operation()))
           throw busy(open.volume(), replica.point().gid());
-        other.channel.close();
+        other.stop.run();
         ended.await();
         current.run();
       }
-      active.put(open.volume(), new Active(open.operation(), channel));
+      active.put(open.volume(), new Active(open.operation(), channel::close));
+    }
+  }
+
+  /**
+   * Begins a fetch from a bucket, which never displaces another transfer.
+   *
+   * @throws RefusedException {@code busy}, so that the fetch is retried
+   */
+  void beginFetch(String volume, String operation, Runnable stop) throws RefusedException {
+    try (var _ = lock.hold()) {
+      if (active.putIfAbsent(volume, new Active(operation, stop)) != null)
+        throw new RefusedException(
+            RefusalCode.BUSY, "another image transfer of the volume is running");
     }
   }
 

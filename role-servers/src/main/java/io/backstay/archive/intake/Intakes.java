@@ -6,6 +6,7 @@ import io.backstay.archive.points.ArchiveParts;
 import io.backstay.archive.points.PointImages;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.archive.points.VolumeHistories;
+import io.backstay.model.Exclusion;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
@@ -17,6 +18,7 @@ import io.backstay.seam.NoSpaceException;
 import io.backstay.server.Authorisation;
 import io.backstay.server.EpochCheck;
 import io.backstay.server.RoleParts;
+import io.backstay.volume.RunningOperation;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -83,6 +85,37 @@ public final class Intakes {
     // This operation must be finished before the last message is sent, because the peer may then
     // start its next operation immediately.
     channel.send(Frame.of(end));
+  }
+
+  /**
+   * Stores a point from a bucket. A backup of the volume interrupts this, as it does a replication.
+   */
+  public void fetch(
+      RunningOperation operation, FetchIntake.Wanted wanted, FetchIntake.Source source)
+      throws RefusedException, IOException, InterruptedException {
+    String volume = operation.volume();
+    FetchIntake intake = new FetchIntake(at, operation, wanted);
+    active.beginFetch(volume, operation.operation(), intake::displace);
+    try {
+      requireMayAddImage(volume);
+      intake.run(source);
+    } finally {
+      active.end(volume);
+    }
+    at.histories().tidy(volume);
+  }
+
+  /** An apply or a retention run that is under way might delete the new image unseen. */
+  private void requireMayAddImage(String volume) throws RefusedException, IOException {
+    store.change(
+        volume,
+        now -> {
+          if (now.ledger().kindsRunning().stream()
+              .allMatch(kind -> Exclusion.mayRunBeside(OperationKind.FULL_BACKUP, kind)))
+            return now;
+          throw new RefusedException(
+              RefusalCode.BUSY, "another operation is changing the volume's points");
+        });
   }
 
   private void authorise(Peer peer, Message.OpenImage open) throws RefusedException {

@@ -2,6 +2,7 @@ package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.CheckResults;
+import io.backstay.model.BucketWork;
 import io.backstay.model.Cut;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
@@ -90,6 +91,7 @@ public record Timelines(String archive, PointImages images, Instant now) {
     Map<Long, String> proofs = new HashMap<>();
     for (LedgerEntry entry : KnownDamage.ofThisVolume(volume)) {
       if (CheckResults.isDoubt(entry)) break;
+      if (entry.work() instanceof BucketWork) continue;
       Instant at = entry.changed().truncatedTo(ChronoUnit.SECONDS);
       switch (entry.result().orElse(null)) {
         case WorkResult.Verified done -> proofs.putIfAbsent(done.gid(), "verified at " + at);

@@ -1,0 +1,240 @@
+package io.backstay.cli.bucket;
+
+import io.backstay.cli.command.PassphraseOption;
+import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.StoreOptions;
+import io.backstay.client.connection.Failure;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.status.BucketStatus;
+import io.backstay.diagnosis.Problem;
+import io.backstay.host.bucket.BucketSetup;
+import io.backstay.host.kit.KitKey;
+import io.backstay.model.BucketAddress;
+import io.backstay.model.BucketCredentials;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.BucketFacts;
+import io.backstay.workflow.Span;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code bucket add | status | check | resume | remove}, and the commands that need no group. */
+@Command(
+    name = "bucket",
+    description =
+        "Keep a compressed, encrypted copy in an S3 bucket or a directory, optionally locked against deletion. A bucket's name works like an archive's in 'replicate', 'policy add --copy', 'point list', 'retain', 'verify' and 'drill restore'.",
+    footer = {
+      "  backstay bucket add cloud s3://backups/site1 --lock 30d",
+      "  backstay replicate vol0 --to cloud",
+      "  backstay bucket restore s3://backups/site1 vol0 --to vol0.img"
+    })
+public final class BucketCommands {
+  static final String URL = "s3://BUCKET/PREFIX, or a directory.";
+
+  private BucketCommands() {}
+
+  public static CommandLine of(Shell shell) {
+    return new CommandLine(new BucketCommands())
+        .addSubcommand(new Add().in(shell))
+        .addSubcommand(new Status().in(shell))
+        .addSubcommand(new Check().in(shell))
+        .addSubcommand(new Resume().in(shell))
+        .addSubcommand(new Remove().in(shell))
+        .addSubcommand(new LoneCommands.Points().in(shell))
+        .addSubcommand(new LoneCommands.Restore().in(shell))
+        .addSubcommand(new LoneCommands.Delete().in(shell));
+  }
+
+  /** A command that changes a bucket's settings. */
+  abstract static class Change extends ShellCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "Name of the bucket in this group.")
+    String name;
+
+    /** Waits until the archives have uploaded the kit and read it back, and prints the outcome. */
+    int confirm(Map<String, String> missed, String next)
+        throws RefusedException, IOException, InterruptedException {
+      Partial<List<BucketStatus>> checked = shell.client().buckets().check(name, false);
+      BucketStatus bucket = checked.value().getFirst();
+      print(
+          bucket,
+          _ -> BucketText.of(bucket) + (bucket.trouble().isEmpty() ? "\n\nnext: " + next : ""));
+      return bucket.trouble().isEmpty() ? exit(missed) : Failure.EXIT_FINDINGS;
+    }
+
+    int exit(Map<String, String> missed) {
+      missed.forEach((archive, why) ->
+          shell.note(
+              "%s gets the new settings within an hour of its return: %s".formatted(archive, why)));
+      return missed.isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+    }
+  }
+
+  @Command(
+      name = "add",
+      description = {
+        "Add a bucket, after testing it from each archive. The S3 bucket or the directory must exist. Run this on the first host. Repeat it to change the credentials, the lock or the archives.",
+        "",
+        "The bucket gets its own encryption key, which is stored in the recovery kit, and the kit is stored in the bucket. The command therefore asks for the kit's passphrase, or sets one. Without that passphrase, nobody can restore from the bucket."
+      },
+      footer = {
+        "  backstay bucket add cloud s3://backups/site1 --region eu-central-1 --lock 30d",
+        "  backstay bucket add ceph s3://backups --endpoint https://rgw.example.com",
+        "  backstay bucket add usb /media/usb/backstay --on a0"
+      })
+  static final class Add extends Change {
+    @Parameters(index = "1", paramLabel = "URL", description = URL)
+    private String url;
+
+    @Option(
+        names = "--lock",
+        paramLabel = "TIME",
+        description =
+            "Keep all retained points locked for at least this long, such as 30d. Nobody can delete locked data, not even you. Needs S3 Object Lock. 'off' stops setting locks.")
+    private String lock;
+
+    @Option(
+        names = "--on",
+        split = ",",
+        paramLabel = "SERVER",
+        description =
+            "The archives that use the bucket. Default: all, including those added later.")
+    private List<String> archives = List.of();
+
+    @Mixin private StoreOptions store;
+    @Mixin private PassphraseOption passphrase;
+
+    @Override
+    public Integer call() throws Exception {
+      BucketAddress address = store.address(url);
+      Optional<Duration> locked = Optional.ofNullable(lock).map(Add::parseLock);
+      BucketSetup setup = shell.localGroup().buckets();
+      Optional<BucketCredentials> credentials = store.credentials(shell, address);
+      if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
+        throw new IllegalArgumentException(
+            "temporary credentials would expire; the archives need an access key without a session token");
+      var wanted = new BucketSetup.Wanted(name, address, credentials, locked, archives);
+      return confirm(
+          setup.add(wanted, kitKey()),
+          "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
+              .formatted(name));
+    }
+
+    /** Locks are extended once a day, so a shorter one would lapse in between. */
+    private static Duration parseLock(String text) {
+      if (text.equals("off")) return Duration.ZERO;
+      Duration lock = Span.parse(text);
+      if (lock.compareTo(BucketFacts.CHECK_EVERY.multipliedBy(2)) >= 0) return lock;
+      throw new IllegalArgumentException("--lock %s: a lock must last at least 2d".formatted(text));
+    }
+
+    /** Asking for a passphrase that is already set proves that somebody still knows it. */
+    private KitKey kitKey() throws IOException, RefusedException {
+      String attempted = "add the bucket " + name;
+      Optional<KitKey> present =
+          KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase);
+      if (present.isEmpty())
+        return KitKey.of(passphrase.readNewTwice(shell, attempted), shell.time().random());
+      if (present.get().isFrom(passphrase.read(shell, attempted))) return present.get();
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.NOT_AUTHORISED,
+                  "this is not the passphrase of the group's recovery kit")
+              .attempted(attempted)
+              .next("try again, or set a new passphrase: backstay kit write FILE"));
+    }
+  }
+
+  @Command(
+      name = "status",
+      description =
+          "Show what each bucket holds, and this month's requests and downloads. NEEDED: data of the points that retention keeps. EXPIRED: data that waits for its lock to end. Unknown data, such as the uploads of a lost archive, is never deleted automatically.",
+      footer = {"  backstay bucket status", "  backstay bucket status cloud -o json"})
+  static final class Status extends ShellCommand {
+    @Parameters(arity = "0..1", paramLabel = "NAME", description = "Show only this bucket.")
+    private Optional<String> name = Optional.empty();
+
+    @Override
+    public Integer call() throws Exception {
+      Partial<List<BucketStatus>> found = shell.client().buckets().status(name);
+      shell.output().list(found.value(), () -> BucketText.of(found.value()));
+      return BucketText.exit(shell, found);
+    }
+  }
+
+  @Command(
+      name = "check",
+      description =
+          "Do the daily check now: list the bucket, look for missing, hidden and cold objects, and extend the locks. Exit code 10: there are findings. To read a point's data, use 'backstay verify --archive NAME'.",
+      footer = "  backstay bucket check cloud")
+  static final class Check extends ShellCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the bucket.")
+    private String name;
+
+    @Option(
+        names = "--acknowledge",
+        description =
+            "Stop reporting the objects that somebody has hidden or overwritten until now.")
+    private boolean acknowledge;
+
+    @Override
+    public Integer call() throws Exception {
+      Partial<List<BucketStatus>> checked = shell.client().buckets().check(name, acknowledge);
+      List<Problem> problems = shell.client().buckets().problems(name);
+      BucketStatus bucket = checked.value().getFirst();
+      print(
+          new Checked(bucket, problems.stream().map(Problem::line).toList()),
+          _ -> BucketText.checked(bucket, problems));
+      return problems.isEmpty() ? BucketText.exit(shell, checked) : Failure.EXIT_FINDINGS;
+    }
+  }
+
+  /**
+   * @param findings one line for each; {@code doctor} explains them
+   */
+  record Checked(BucketStatus bucket, List<String> findings) {}
+
+  @Command(
+      name = "resume",
+      description =
+          "Let the group write to a bucket again. A group that was restarted from a recovery kit or a copy of its catalog only reads its buckets, because it may be a rehearsal. The next upload of each volume is a full image.",
+      footer = "  backstay bucket resume cloud")
+  static final class Resume extends Change {
+    @Override
+    public Integer call() throws Exception {
+      return confirm(
+          shell.localGroup().buckets().resume(name),
+          "schedules upload again by themselves; to upload now: backstay replicate VOLUME --to "
+              + name);
+    }
+  }
+
+  @Command(
+      name = "remove",
+      description =
+          "Stop using a bucket. Nothing in it is deleted, and it can still be restored from or added again. Its locks are no longer extended.",
+      footer = "  backstay bucket remove cloud")
+  static final class Remove extends Change {
+    @Override
+    public Integer call() throws Exception {
+      Map<String, String> missed = shell.localGroup().buckets().remove(name);
+      print(
+          new Removed(name),
+          _ ->
+              "%s was removed, and its content is unchanged; also remove the schedules that name it"
+                  .formatted(name));
+      return exit(missed);
+    }
+  }
+
+  record Removed(String bucket) {}
+}

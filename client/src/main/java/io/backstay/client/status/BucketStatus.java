@@ -1,0 +1,165 @@
+package io.backstay.client.status;
+
+import io.backstay.model.Point;
+import io.backstay.policy.Plan;
+import io.backstay.wire.BucketFacts;
+import io.backstay.wire.Reply;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+
+/**
+ * A bucket, as all reachable archives that use it report it together.
+ *
+ * @param lockSeconds the minimum time for which kept points stay locked; 0 for no locks
+ * @param writable false while the group only reads the bucket
+ * @param archives the reachable archives that use it
+ * @param checked the oldest of their last successful checks; empty if one of them has none
+ * @param neededBytes data of the kept points, and the copies of the recovery kit and the catalog
+ * @param expiredBytes data that only waits for its lock to end, or for the next retention run
+ * @param unknownBytes everything else at the last check, such as the series of a lost archive. Only
+ *     a person deletes this. Empty until the bucket has been checked
+ * @param lifecycleKnown whether the credentials allow reading the lifecycle rules
+ * @param usage of the reachable archives together
+ * @param trouble why the bucket cannot be used at the moment, for people
+ */
+public record BucketStatus(
+    String name,
+    String address,
+    long lockSeconds,
+    boolean writable,
+    List<String> archives,
+    Optional<Instant> checked,
+    long neededBytes,
+    long expiredBytes,
+    Optional<Long> unknownBytes,
+    boolean lifecycleKnown,
+    BucketFacts.Usage usage,
+    List<String> trouble,
+    List<Volume> volumes) {
+  /**
+   * The points that one archive has uploaded for one volume.
+   *
+   * @param points the number of restorable points
+   * @param damagedPoints the number of kept points that cannot be restored
+   * @param newest the time of the newest restorable point
+   * @param lockedUntil until when nobody can destroy that point
+   * @param verified when a verification or a drill last succeeded
+   */
+  public record Volume(
+      String volume,
+      String archive,
+      int points,
+      int damagedPoints,
+      Optional<Instant> newest,
+      Optional<Instant> lockedUntil,
+      long neededBytes,
+      long expiredBytes,
+      Optional<Instant> verified) {}
+
+  /**
+   * All buckets, by name.
+   *
+   * @param heard the answers of the reachable servers
+   */
+  public static List<BucketStatus> in(Map<String, Reply.Volumes> heard) {
+    return byName(heard).values().stream().map(BucketStatus::of).toList();
+  }
+
+  /** The facts about each bucket, by archive. */
+  static SortedMap<String, SortedMap<String, BucketFacts>> byName(
+      Map<String, Reply.Volumes> heard) {
+    SortedMap<String, SortedMap<String, BucketFacts>> all = new TreeMap<>();
+    heard.forEach((archive, answer) ->
+        answer
+            .buckets()
+            .forEach(bucket ->
+                all.computeIfAbsent(bucket.name(), _ -> new TreeMap<>()).put(archive, bucket)));
+    return all;
+  }
+
+  private static BucketStatus of(SortedMap<String, BucketFacts> byArchive) {
+    Collection<BucketFacts> all = byArchive.values();
+    BucketFacts first = byArchive.firstEntry().getValue();
+    List<Volume> volumes = new ArrayList<>();
+    byArchive.forEach(
+        (archive, facts) -> facts.copies().forEach(copy -> volumes.add(volume(archive, copy))));
+    volumes.sort(Comparator.comparing(Volume::volume));
+    List<BucketFacts.Check> checks =
+        all.stream()
+            .flatMap(one -> one.check().stream())
+            .sorted(Comparator.comparing(BucketFacts.Check::time))
+            .toList();
+    boolean isChecked = checks.size() == all.size();
+    return new BucketStatus(
+        first.name(),
+        first.address(),
+        first.lockSeconds(),
+        all.stream().allMatch(BucketFacts::writable),
+        List.copyOf(byArchive.keySet()),
+        checks.stream().findFirst().map(BucketFacts.Check::time).filter(_ -> isChecked),
+        sum(volumes, Volume::neededBytes) + sum(checks, BucketFacts.Check::groupBytes),
+        sum(volumes, Volume::expiredBytes),
+        // Each archive knows only its own share of the total, so take the others' shares off too.
+        isChecked
+            ? Optional.of(
+                Math.max(
+                    0,
+                    checks.getLast().totalBytes()
+                        - sum(checks, one -> one.groupBytes() + one.seriesBytes())))
+            : Optional.empty(),
+        isChecked && checks.stream().allMatch(one -> one.lifecycle().isPresent()),
+        new BucketFacts.Usage(
+            first.usage().month(),
+            sum(all, one -> one.usage().writes()),
+            sum(all, one -> one.usage().reads()),
+            sum(all, one -> one.usage().downloadedBytes())),
+        BucketProblems.failures(byArchive),
+        volumes);
+  }
+
+  private static <T> long sum(Collection<T> all, ToLongFunction<T> value) {
+    return all.stream().mapToLong(value).sum();
+  }
+
+  private static Volume volume(String archive, BucketFacts.Copy copy) {
+    return new Volume(
+        copy.volume(),
+        archive,
+        copy.points(),
+        copy.damage().map(BucketFacts.Damage::points).orElse(0),
+        copy.newest().map(Point::time),
+        copy.newest().flatMap(Point::lockedUntil),
+        copy.neededBytes(),
+        copy.expiredBytes(),
+        copy.verified());
+  }
+
+  /** Such as "bucket cloud: 3 volumes, 1.2 GiB, locked for 30d". */
+  public String line() {
+    long count =
+        volumes.stream().filter(one -> one.points() > 0).map(Volume::volume).distinct().count();
+    return "bucket %s: %s, %s, %s"
+        .formatted(
+            name,
+            count == 1 ? "1 volume" : count + " volumes",
+            Plan.bytes(neededBytes + expiredBytes),
+            protection());
+  }
+
+  /** Such as "locked for 30d". */
+  public String protection() {
+    if (!writable) return "read-only";
+    return lockSeconds == 0
+        ? "not locked"
+        : "locked for " + Plan.span(Duration.ofSeconds(lockSeconds));
+  }
+}

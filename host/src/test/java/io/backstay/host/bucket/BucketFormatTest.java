@@ -1,0 +1,58 @@
+package io.backstay.host.bucket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BucketAddress;
+import io.backstay.seam.Time;
+import io.backstay.transfer.Transfer;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A bucket that an earlier build wrote must stay readable (rules Q6, Q7). The recorded directory
+ * has a full image and a diff of a volume whose 3 MiB are zero, except for the texts below.
+ */
+class BucketFormatTest {
+  private static final char[] PASSPHRASE = "walnut orbit candle fjord".toCharArray();
+
+  @TempDir Path directory;
+
+  private LoneBucket open(char[] passphrase) throws Exception {
+    Path recorded = Path.of(getClass().getResource("/recorded-bucket").toURI());
+    var access =
+        new LoneBucket.Access(
+            BucketAddress.of(recorded.toString()), Optional.empty(), Optional.empty());
+    return LoneBucket.open(access, passphrase, Time.system());
+  }
+
+  @Test
+  void itsPointsAndItsKitAreRestored() throws Exception {
+    ByteBuffer expected =
+        ByteBuffer.allocate(3 << 20)
+            .put(512, "first".getBytes(UTF_8))
+            .put(2 << 20, "gone".getBytes(UTF_8));
+    try (LoneBucket bucket = open(PASSPHRASE)) {
+      List<StoredPoint> points = bucket.points(Optional.empty()).points();
+      assertThat(points).hasSize(2);
+      bucket.restore(points.getFirst(), directory.resolve("0"), Transfer.UNHEARD, 0);
+      assertThat(directory.resolve("0")).hasBinaryContent(expected.array());
+      expected.put(1 << 20, "second".getBytes(UTF_8)).put(2 << 20, new byte[4]);
+      bucket.restore(points.getLast(), directory.resolve("1"), Transfer.UNHEARD, 0);
+      assertThat(directory.resolve("1")).hasBinaryContent(expected.array());
+      assertThat(bucket.kit().content().catalog().orElseThrow().records().protections()).hasSize(1);
+    }
+  }
+
+  @Test
+  void aWrongPassphraseIsRefused() {
+    assertThatThrownBy(() -> open("another one".toCharArray()))
+        .hasMessageContaining("wrong passphrase");
+  }
+}

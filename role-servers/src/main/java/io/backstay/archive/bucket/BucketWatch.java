@@ -1,0 +1,323 @@
+package io.backstay.archive.bucket;
+
+import io.backstay.archive.points.ArchiveParts;
+import io.backstay.bucket.Bucket;
+import io.backstay.bucket.BucketException;
+import io.backstay.bucket.ObjectLocks;
+import io.backstay.bucket.ObjectRef;
+import io.backstay.bucket.ObjectStore;
+import io.backstay.bucket.PieceMemory;
+import io.backstay.bucket.PointIndex;
+import io.backstay.model.BucketSettings;
+import io.backstay.model.Names;
+import io.backstay.model.PointBuilder;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Delays;
+import io.backstay.seam.Gate;
+import io.backstay.seam.Time;
+import io.backstay.transfer.Transfer;
+import io.backstay.wire.BucketFacts;
+import io.backstay.wire.CatalogView;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks one bucket every day (rule Q11): lists it, reads a sample, extends the locks, and keeps
+ * the recovery kit in it up to date. Like the scrub, this runs in the archive and needs no
+ * workflow, so locks do not run out while Temporal is down. It never deletes a point.
+ */
+final class BucketWatch {
+  private static final Logger LOG = LoggerFactory.getLogger(BucketWatch.class);
+  private static final Duration LOOK_EVERY = Duration.ofMinutes(5);
+  private static final Duration RETRY_MIN = Duration.ofSeconds(10);
+
+  /** One percent of the pieces in each month. */
+  private static final double DAILY_SAMPLE = 0.01 / 30;
+
+  /** A retried request can store an object twice, but only within minutes and with one size. */
+  private static final Duration RETRIES_MAX = Duration.ofHours(1);
+
+  private final AttachedBucket attached;
+  private final ArchiveParts at;
+  private final PieceMemory memory;
+  private final Time time;
+  private final Gate wake;
+  private final Instant since;
+  private final AtomicLong requested = new AtomicLong();
+  private volatile long served;
+
+  private volatile Optional<Refusal> trouble = Optional.empty();
+  private volatile boolean isStopped;
+
+  BucketWatch(AttachedBucket attached, ArchiveParts at, PieceMemory memory) {
+    this.attached = attached;
+    this.at = at;
+    this.memory = memory;
+    this.time = at.parts().time();
+    this.wake = time.gate();
+    this.since = time.now();
+  }
+
+  AttachedBucket attached() {
+    return attached;
+  }
+
+  void start() {
+    // On a hanging NFS mount, a virtual thread would block one of the few carrier threads.
+    time.forkPlatform("watch bucket " + attached.settings().name(), this::watch);
+  }
+
+  void checkNow() {
+    requested.incrementAndGet();
+    wake.open();
+  }
+
+  void stop() {
+    isStopped = true;
+    wake.open();
+  }
+
+  private void watch() {
+    try {
+      for (Duration retry = RETRY_MIN; !isStopped; ) {
+        long request = requested.get();
+        if (request > served || isDue()) {
+          trouble = tryToCheck();
+          // An operator asks for a check after a repair, so it also ends the reports of failed
+          // uploads.
+          if (trouble.isEmpty() && request > served)
+            ownSeries(_ -> true).forEach(one -> one.trouble = Optional.empty());
+
+          served = request;
+        }
+        wake.await(trouble.isPresent() ? retry : LOOK_EVERY);
+        retry = trouble.isPresent() ? Delays.longer(retry, LOOK_EVERY) : RETRY_MIN;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** After a failure, the bucket is tried again at each look, so that the finding ends soon. */
+  private boolean isDue() {
+    return trouble.isPresent()
+        || attached
+            .lastCheck()
+            .map(last ->
+                Duration.between(last.time(), time.now()).abs().compareTo(BucketFacts.CHECK_EVERY)
+                    >= 0)
+            .orElse(true);
+  }
+
+  private Optional<Refusal> tryToCheck() throws InterruptedException {
+    Refusal refusal;
+    try {
+      check();
+      return Optional.empty();
+    } catch (BucketException e) {
+      refusal = e.refusal();
+    } catch (RefusedException e) {
+      refusal = e.refusal();
+    } catch (IOException | RuntimeException e) {
+      refusal = Refusal.of(RefusalCode.SERVER_FAILED, "the check failed").found(e.toString());
+    }
+    if (!isStopped && trouble.isEmpty())
+      LOG.warn("cannot check {}: {}", attached.settings(), refusal);
+    return Optional.of(refusal);
+  }
+
+  private void check() throws RefusedException, IOException, InterruptedException {
+    Instant begun = time.now();
+    CatalogView catalog = at.parts().servers().catalog();
+    attached.bucket().requireMarker();
+    if (attached.isWritable()) maintain();
+    Totals totals = new Totals(attached.groupCopies().prefixes());
+    attached.bucket().store().list("", totals);
+    List<String> volumes =
+        catalog.volumes().keySet().stream()
+            .filter(name -> totals.volumes.contains(attached.bucket().key().pseudonym(name)))
+            .sorted()
+            .toList();
+    var rules = attached.bucket().store().harmfulRules();
+    attached.checked(
+        new BucketFacts.Check(
+            begun,
+            totals.bytes,
+            totals.groupBytes,
+            totals.seriesBytes,
+            totals.hidden,
+            totals.cold,
+            rules),
+        volumes);
+  }
+
+  private void maintain() throws RefusedException, IOException, InterruptedException {
+    ObjectLocks locks = attached.beginWriting();
+    attached.updateGroupCopies(locks).tidy(attached.bucket());
+    attached.updateGroupCopies(locks);
+    attached.bucket().deleteAll(Bucket.PROBES);
+    // Extra checks read a smaller sample, so that they do not add to the month's downloads.
+    double days =
+        attached
+            .lastCheck()
+            .map(last ->
+                Duration.between(last.time(), time.now()).toSeconds()
+                    / (double) BucketFacts.CHECK_EVERY.toSeconds())
+            .orElse(1.0);
+    for (ProtectionRecord record : volumes().toList()) {
+      Optional<Series> series = attached.find(record);
+      // A series that is being uploaded waits for the next check. The upload extends its locks.
+      Optional<Series.Open> opened =
+          series.isPresent() ? series.get().tryToOpen() : Optional.empty();
+      if (opened.isEmpty()) continue;
+      try (Series.Open open = opened.get()) {
+        var objects = new SeriesObjects(open, attached.bucket(), locks, memory, stoppable());
+        objects.inspect(DAILY_SAMPLE * Math.clamp(days, 0, 1));
+        if (isCurrent(record, open.series().state()))
+          objects.renewLocks(
+              new SeriesRetention(open.uploads(), open.series().state(), time.now()).wanted());
+        objects.deleteDiscarded();
+      }
+    }
+  }
+
+  /**
+   * A former primary archive stops extending its locks once its last upload is as old as a lock.
+   * Otherwise, nobody could ever delete its series.
+   */
+  private boolean isCurrent(ProtectionRecord record, SeriesState state) {
+    Instant recent = time.now().minus(attached.settings().lock());
+    return record.primary().equals(at.parts().config().name())
+        || state.uploaded().filter(recent::isBefore).isPresent();
+  }
+
+  private Transfer stoppable() {
+    return new Transfer() {
+      @Override
+      public void moved(long upTo, long bytes) {}
+
+      @Override
+      public void durable(long upTo) {}
+
+      @Override
+      public void checkpoint() throws RefusedException {
+        if (isStopped) throw new RefusedException(RefusalCode.CANCELLED, "the archive is stopping");
+      }
+    };
+  }
+
+  /** Adds up a listing of the whole bucket, without holding it in memory. */
+  private final class Totals implements ObjectStore.Visitor {
+    private final List<String> groupPrefixes;
+    private final Set<String> ownSeries =
+        ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
+    private final Set<String> volumes = new HashSet<>();
+    private Optional<ObjectStore.Entry> previous = Optional.empty();
+    private long bytes;
+    private long groupBytes;
+    private long seriesBytes;
+    private long hidden;
+    private long cold;
+
+    Totals(List<String> groupPrefixes) {
+      this.groupPrefixes = groupPrefixes;
+    }
+
+    @Override
+    public void visit(ObjectStore.Entry entry) {
+      ObjectRef object = entry.object();
+      bytes += object.bytes();
+      if (groupPrefixes.stream().anyMatch(object.name()::startsWith)
+          || object.name().startsWith(Bucket.MARKER)
+          || object.name().startsWith(Bucket.PROBES)) groupBytes += object.bytes();
+      String[] parts = object.name().split("/");
+      if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
+      if (entry.kind() == ObjectStore.Kind.COLD) cold++;
+      PointIndex.volumeOf(entry).ifPresent(volumes::add);
+      Optional<ObjectStore.Entry> cover =
+          entry.kind() == ObjectStore.Kind.DELETE_MARKER
+              ? Optional.of(entry)
+              : previous.filter(newer -> overwrites(newer, entry));
+      if (cover.filter(one -> one.received().isAfter(attached.acknowledged())).isPresent())
+        hidden++;
+      if (entry.kind() != ObjectStore.Kind.DELETE_MARKER) previous = Optional.of(entry);
+    }
+
+    private static boolean overwrites(ObjectStore.Entry newer, ObjectStore.Entry older) {
+      return newer.object().name().equals(older.object().name())
+          && (newer.object().bytes() != older.object().bytes()
+              || newer.received().isAfter(older.received().plus(RETRIES_MAX)));
+    }
+  }
+
+  /**
+   * @param which selects the volumes to report
+   */
+  BucketFacts facts(Predicate<String> which) {
+    // Read first, so that a finished check is never reported with the previous outcome.
+    boolean isChecking = requested.get() > served;
+
+    BucketSettings settings = attached.settings();
+    List<BucketFacts.Copy> copies = ownSeries(which).map(this::facts).toList();
+    return new BucketFacts(
+        settings.name(),
+        settings.address().toString(),
+        settings.lock().toSeconds(),
+        attached.isWritable(),
+        since,
+        isChecking,
+        trouble,
+        attached.lastCheck(),
+        attached.usage(),
+        copies,
+        attached.volumes().stream().filter(which).toList());
+  }
+
+  private Stream<Series> ownSeries(Predicate<String> which) {
+    return volumes()
+        .filter(record -> which.test(record.volume()))
+        .flatMap(record -> attached.find(record).stream());
+  }
+
+  /** The volumes of this archive, without the cleared and quarantined ones. */
+  private Stream<ProtectionRecord> volumes() {
+    return at.store().all().stream()
+        .filter(one -> !Names.isSetAside(one.volume()))
+        .flatMap(one -> one.record().stream());
+  }
+
+  private BucketFacts.Copy facts(Series series) {
+    Series.Summary summary = series.summary();
+    SeriesState state = series.state();
+    return new BucketFacts.Copy(
+        state.volume(),
+        summary.points(),
+        summary
+            .newest()
+            .map(one ->
+                PointBuilder.builder(one)
+                    .lockedUntil(attached.protectedUntil(one.lockedUntil()))
+                    .build()),
+        summary.neededBytes(),
+        summary.expiredBytes(),
+        summary.damage(),
+        state.uploaded(),
+        state.verified(),
+        series.trouble,
+        state.policies().facts(state.policy(), time.now()));
+  }
+}

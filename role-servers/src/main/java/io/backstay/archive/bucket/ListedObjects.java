@@ -1,0 +1,55 @@
+package io.backstay.archive.bucket;
+
+import io.backstay.bucket.ObjectRef;
+import io.backstay.bucket.ObjectStore;
+import io.backstay.transfer.RangeHash;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.stream.LongStream;
+
+/**
+ * The objects in a listing, as sorted hashes. These take 8 bytes for each piece of 16 MiB, so the
+ * listing of a very large volume still fits in the heap.
+ */
+final class ListedObjects {
+  private final long[] readable;
+  private final long[] cold;
+
+  private ListedObjects(long[] readable, long[] cold) {
+    this.readable = readable;
+    this.cold = cold;
+  }
+
+  static ListedObjects of(ObjectStore store, String prefix) throws IOException {
+    LongStream.Builder readable = LongStream.builder();
+    LongStream.Builder cold = LongStream.builder();
+    store.list(
+        prefix,
+        entry -> {
+          if (entry.kind() == ObjectStore.Kind.DATA) readable.add(hash(entry.object()));
+          if (entry.kind() == ObjectStore.Kind.COLD) cold.add(hash(entry.object()));
+        });
+    return new ListedObjects(readable.build().sorted().toArray(), cold.build().sorted().toArray());
+  }
+
+  /** Whether the listing has this version with this size. */
+  boolean has(ObjectRef object) {
+    return Arrays.binarySearch(readable, hash(object)) >= 0;
+  }
+
+  boolean isCold(ObjectRef object) {
+    return Arrays.binarySearch(cold, hash(object)) >= 0;
+  }
+
+  boolean isEmpty() {
+    return readable.length + cold.length == 0;
+  }
+
+  private static long hash(ObjectRef object) {
+    return RangeHash.of(ByteBuffer.wrap(object.toString().getBytes(StandardCharsets.UTF_8)))
+        .view()
+        .getLong();
+  }
+}

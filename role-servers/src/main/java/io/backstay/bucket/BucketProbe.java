@@ -1,0 +1,82 @@
+package io.backstay.bucket;
+
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Tries everything that uploads, restores and retention will need, so that a bucket which cannot
+ * work is refused when it is added.
+ */
+public record BucketProbe(Bucket bucket) {
+  /** Long enough to outlast the probe if the clocks differ, and short enough to cost nothing. */
+  private static final Duration TEST_LOCK = Duration.ofMinutes(10);
+
+  private static final byte[] MARKER_TEXT =
+      "An encrypted copy made by Backstay, format 1. To read it: backstay bucket points --help\n"
+          .getBytes(StandardCharsets.US_ASCII);
+
+  /**
+   * Tests the bucket, and then marks it as belonging to the key.
+   *
+   * @param lock zero if no locks are wanted
+   */
+  public void run(Duration lock) throws IOException {
+    Set<String> markers = bucket.markers();
+    String own = Bucket.MARKER + bucket.key().id();
+    if (!markers.isEmpty() && !markers.contains(own))
+      throw refused(
+          RefusalCode.NOT_EMPTY,
+          "this address already holds a copy with another key",
+          "choose another prefix or directory; to recover the group that made the copy: backstay kit restore URL");
+    ObjectRef plain = bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.empty());
+    bucket.read(plain);
+    if (Bucket.originals(bucket.store(), plain.name()).isEmpty())
+      throw refused(
+          RefusalCode.UNSUPPORTED,
+          "the store does not list an object that it has just accepted",
+          "use a store with consistent listings");
+    if (!bucket.store().delete(plain))
+      throw refused(
+          RefusalCode.NOT_AUTHORISED,
+          "the store refuses to delete an object that Backstay has not locked",
+          "allow s3:DeleteObject and s3:DeleteObjectVersion, and remove any default retention from the bucket");
+    if (!lock.isZero())
+      proveLocks(
+          new ObjectLocks(bucket, lock).now().plus(TEST_LOCK).truncatedTo(ChronoUnit.SECONDS));
+    if (markers.isEmpty()) bucket.store().put(own, ByteBuffer.wrap(MARKER_TEXT), Optional.empty());
+  }
+
+  /** Some stores accept a lock and then ignore it, so only a failed deletion is proof (rule Q8). */
+  private void proveLocks(Instant until) throws IOException {
+    ObjectRef locked;
+    try {
+      locked = bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.of(until));
+    } catch (BucketException e) {
+      if (e.isTemporary()) throw e;
+      throw new BucketException(
+          Refusal.of(RefusalCode.UNSUPPORTED, "the store refuses to lock an object")
+              .found(e.refusal().found())
+              .next(
+                  "enable Object Lock for the bucket and allow s3:PutObjectRetention, or omit --lock"));
+    }
+    if (bucket.store().delete(locked))
+      throw refused(
+          RefusalCode.UNSUPPORTED,
+          "the store does not enforce locks: it accepted a lock, and then deleted the locked object",
+          "use a store that supports S3 Object Lock, or omit --lock");
+    bucket.store().lock(locked, until.plusSeconds(1));
+    bucket.read(locked);
+  }
+
+  private static BucketException refused(RefusalCode code, String message, String next) {
+    return new BucketException(Refusal.of(code, message).attempted("test the bucket").next(next));
+  }
+}

@@ -1,0 +1,79 @@
+package io.backstay.bucket;
+
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+
+/**
+ * Decides until when objects are locked (rule Q8). Whatever is kept stays locked for at least the
+ * configured time. A lock reaches one step further than that, so that it has to be extended only
+ * once per step: each extension is a paid request for every object.
+ *
+ * <p>A lock cannot be shortened, so a wrong clock could lock data for decades. The wall clock is
+ * therefore read once and compared with the store's. After that, only elapsed time is added.
+ */
+public final class ObjectLocks {
+  private static final Duration STEP_MAX = Duration.ofDays(10);
+  private static final Duration SKEW_MAX = Duration.ofMinutes(5);
+
+  private final Time time;
+  private final Duration lock;
+  private final Instant begun;
+  private final long begunNanos;
+
+  /**
+   * @param lock zero for no locks
+   * @throws BucketException {@code clock-doubt} if there are locks and the clocks disagree
+   */
+  public ObjectLocks(Bucket bucket, Duration lock) throws IOException {
+    this.time = bucket.time();
+    this.lock = lock;
+    Optional<Instant> theirs = lock.isZero() ? Optional.empty() : bucket.store().clock();
+    this.begun = time.now();
+    this.begunNanos = time.nanos();
+    if (lock.isZero()
+        || theirs
+            .filter(one -> Duration.between(one, begun).abs().compareTo(SKEW_MAX) < 0)
+            .isPresent()) return;
+    throw new BucketException(
+        Refusal.of(
+                RefusalCode.CLOCK_DOUBT,
+                "the clocks of the archive and the store disagree, so no lock is set")
+            .found(
+                "the archive's time is %s, the store's is %s"
+                    .formatted(
+                        begun.truncatedTo(ChronoUnit.SECONDS),
+                        theirs.map(Instant::toString).orElse("unknown")))
+            .next("correct the wrong clock"));
+  }
+
+  /** The end of a lock that is set now; empty if the bucket has no locks. */
+  public Optional<Instant> until() {
+    if (lock.isZero()) return Optional.empty();
+    Duration step = lock.compareTo(STEP_MAX) < 0 ? lock : STEP_MAX;
+    return Optional.of(now().plus(lock).plus(step).truncatedTo(ChronoUnit.SECONDS));
+  }
+
+  /** Whether an object with this lock needs a longer one, if it is to be kept. */
+  public boolean isDue(Optional<Instant> lockedUntil) {
+    return !lock.isZero() && lockedUntil.map(now().plus(lock)::isAfter).orElse(true);
+  }
+
+  public boolean isOver(Optional<Instant> lockedUntil) {
+    return lockedUntil.map(now()::isAfter).orElse(true);
+  }
+
+  /** The end of the protection by two locks that are both needed. */
+  public static Optional<Instant> earlier(Optional<Instant> one, Optional<Instant> other) {
+    return one.flatMap(first -> other.map(second -> first.isBefore(second) ? first : second));
+  }
+
+  Instant now() {
+    return begun.plusNanos(time.nanos() - begunNanos);
+  }
+}

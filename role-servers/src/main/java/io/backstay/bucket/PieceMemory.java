@@ -1,0 +1,72 @@
+package io.backstay.bucket;
+
+import io.backstay.seam.BufferPool;
+import io.backstay.wire.Message;
+import java.nio.ByteBuffer;
+import java.util.concurrent.Semaphore;
+import java.util.function.IntFunction;
+
+/**
+ * The memory for the pieces that one process is uploading or downloading: four at a time, outside
+ * the heap, however many transfers are running (rule Q5). A transfer gives its memory back after
+ * each piece and queues again, so a full image that takes a day does not hold up the hourly diffs.
+ */
+public final class PieceMemory {
+  public static final int PIECES_AT_ONCE = 4;
+  public static final int PIECE_BYTES = 16 << 20;
+
+  private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
+
+  private final BufferPool pool;
+  private final Semaphore turns = new Semaphore(PIECES_AT_ONCE, true);
+
+  /**
+   * @param memory allocates aligned memory, when it is first needed
+   */
+  public PieceMemory(IntFunction<ByteBuffer> memory) {
+    this.pool =
+        new BufferPool(PIECES_AT_ONCE, PIECE_BYTES + 2 * Frames.ROOM_BYTES + RANGE_BYTES, memory);
+  }
+
+  Slot take() throws InterruptedException {
+    turns.acquire();
+    try {
+      return new Slot(pool.take());
+    } catch (InterruptedException | RuntimeException | Error e) {
+      turns.release();
+      throw e;
+    }
+  }
+
+  /** The buffers for one piece, all aligned for direct IO. */
+  final class Slot implements AutoCloseable {
+    /** One frame before compression. */
+    final ByteBuffer raw;
+
+    /** One frame after compression. */
+    final ByteBuffer packed;
+
+    /** One range of the volume. */
+    final ByteBuffer range;
+
+    /** The encrypted piece. */
+    final ByteBuffer piece;
+
+    private final BufferPool.Lease lease;
+
+    private Slot(BufferPool.Lease lease) {
+      this.lease = lease;
+      ByteBuffer all = lease.buffer();
+      this.raw = all.slice(0, Frames.ROOM_BYTES);
+      this.packed = all.slice(Frames.ROOM_BYTES, Frames.ROOM_BYTES);
+      this.range = all.slice(2 * Frames.ROOM_BYTES, RANGE_BYTES);
+      this.piece = all.slice(2 * Frames.ROOM_BYTES + RANGE_BYTES, PIECE_BYTES);
+    }
+
+    @Override
+    public void close() {
+      lease.close();
+      turns.release();
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package io.backstay.bucket;
+
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+
+/**
+ * Finds the points in a bucket by reading their records. It needs no local state, and remembers
+ * recently read records because they never change. Thread-safe.
+ */
+public final class PointIndex {
+  /** About 15 MiB of heap: more than a year of hourly points. */
+  private static final int CACHED_MAX = 10_000;
+
+  /**
+   * @param points by gid, and then in the order received. A point appears once for each time that
+   *     it was uploaded
+   * @param unusable records that are damaged, or whose earlier records are missing
+   */
+  public record Listing(List<StoredPoint> points, List<Unusable> unusable) {}
+
+  /**
+   * @param found the reason, for people
+   */
+  public record Unusable(Instant received, String found) {}
+
+  private record Read(ObjectStore.Entry entry, PointRecord record) {}
+
+  private final Bucket bucket;
+  private final Map<ObjectRef, PointRecord> cache = new LinkedHashMap<>();
+
+  public PointIndex(Bucket bucket) {
+    this.bucket = bucket;
+  }
+
+  /** The pseudonyms of all volumes that have records. */
+  public Set<String> volumes() throws IOException {
+    Set<String> volumes = new TreeSet<>();
+    bucket.store().list(Bucket.RECORDS, entry -> volumeOf(entry).ifPresent(volumes::add));
+    return volumes;
+  }
+
+  /** The pseudonym of the volume, if the entry is a record. */
+  public static Optional<String> volumeOf(ObjectStore.Entry entry) {
+    String[] parts = entry.object().name().split("/");
+    boolean isRecord = entry.object().name().startsWith(Bucket.RECORDS) && parts.length > 2;
+    return isRecord && entry.kind() != ObjectStore.Kind.DELETE_MARKER
+        ? Optional.of(parts[1])
+        : Optional.empty();
+  }
+
+  /**
+   * The points of one volume, from all series.
+   *
+   * @param volume the pseudonym of its name
+   * @param isTrusted selects the records to read, for example by the time they were received
+   */
+  public Listing list(String volume, Predicate<ObjectStore.Entry> isTrusted)
+      throws RefusedException, IOException, InterruptedException {
+    List<ObjectStore.Entry> entries =
+        Bucket.originals(bucket.store(), Bucket.RECORDS + volume + "/").stream()
+            .filter(isTrusted)
+            .toList();
+    Map<ObjectRef, PointRecord> records = new ConcurrentHashMap<>();
+    List<Unusable> unusable = Collections.synchronizedList(new ArrayList<>());
+    Workers.forEach(
+        bucket.time(),
+        entries,
+        entry -> {
+          try {
+            records.put(entry.object(), outline(entry.object(), volume));
+          } catch (BucketException e) {
+            if (!e.isDamage()) throw e;
+            unusable.add(new Unusable(entry.received(), e.refusal().found()));
+          }
+        });
+    // The first record with an id wins, so that a forgery cannot take the place of a real base.
+    Map<SeriesName, Map<String, Read>> bySeries = new HashMap<>();
+    for (ObjectStore.Entry entry : entries) {
+      PointRecord record = records.get(entry.object());
+      if (record != null)
+        bySeries
+            .computeIfAbsent(record.series(), _ -> new LinkedHashMap<>())
+            .putIfAbsent(record.id(), new Read(entry, record));
+    }
+    List<StoredPoint> points = new ArrayList<>();
+    for (Map<String, Read> series : bySeries.values()) points.addAll(points(series, unusable));
+    points.sort(
+        Comparator.comparingLong((StoredPoint one) -> one.record().point().gid())
+            .thenComparing(StoredPoint::received));
+    return new Listing(points, List.copyOf(unusable));
+  }
+
+  /**
+   * @param series by id, in the order received
+   */
+  private static Collection<StoredPoint> points(Map<String, Read> series, List<Unusable> unusable) {
+    Map<String, StoredPoint> byId = new HashMap<>();
+    // A diff has a higher gid than its base, so the base is always linked first.
+    for (Read one :
+        series.values().stream()
+            .sorted(Comparator.comparingLong(read -> read.record.point().gid()))
+            .toList()) {
+      PointRecord record = one.record;
+      Optional<StoredPoint> base = record.base().map(byId::get);
+      if (record.base().isPresent() && base.isEmpty()) {
+        unusable.add(
+            new Unusable(
+                one.entry.received(),
+                "gid %d needs an earlier record that is missing".formatted(record.point().gid())));
+        continue;
+      }
+      long bytes = record.pieces().bytes() + base.map(StoredPoint::downloadBytes).orElse(0L);
+      byId.put(
+          record.id(),
+          new StoredPoint(one.entry.object(), record, base, one.entry.received(), bytes));
+    }
+    return series.keySet().stream().map(byId::get).filter(Objects::nonNull).toList();
+  }
+
+  private PointRecord outline(ObjectRef object, String volume) throws IOException {
+    synchronized (cache) {
+      if (cache.containsKey(object)) return cache.get(object);
+    }
+    PointRecord record = bucket.read(object, PointRecord.class).outline();
+    boolean isInPlace =
+        object.name().startsWith(record.series().records(record.id()))
+            && bucket.key().pseudonym(record.volume()).equals(volume);
+    if (!isInPlace) throw BucketException.damaged(object, "describes another upload");
+    synchronized (cache) {
+      if (cache.size() >= CACHED_MAX) cache.remove(cache.keySet().iterator().next());
+      cache.put(object, record);
+    }
+    return record;
+  }
+}

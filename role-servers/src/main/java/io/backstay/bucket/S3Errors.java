@@ -1,0 +1,108 @@
+package io.backstay.bucket;
+
+import io.backstay.model.BucketAddress;
+import io.backstay.model.BucketCredentials;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import java.net.UnknownHostException;
+import java.util.Objects;
+import java.util.Set;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+
+/** Turns the SDK's exceptions into errors that say what to do next and contain no credentials. */
+record S3Errors(BucketAddress address, BucketCredentials credentials) {
+  private static final Set<String> UNKNOWN_KEYS =
+      Set.of("InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken");
+
+  private static final Set<String> WRONG_REGION =
+      Set.of(
+          "AuthorizationHeaderMalformed",
+          "PermanentRedirect",
+          "IllegalLocationConstraintException");
+
+  /** Client errors that are caused by the network rather than the request. */
+  private static final Set<String> PASSING =
+      Set.of("RequestTimeout", "BadDigest", "IncompleteBody", "OperationAborted");
+
+  /** Whether the store knows the credentials but refuses the request, for example for a lock. */
+  static boolean isDenied(Exception failure) {
+    return failure instanceof S3Exception refused
+        && !UNKNOWN_KEYS.contains(code(refused))
+        && (refused.statusCode() == 403
+            || Set.of("InvalidRequest", "ObjectLocked").contains(code(refused)));
+  }
+
+  /**
+   * For a request about one object.
+   *
+   * @param verb such as "download"
+   */
+  BucketException of(String verb, ObjectRef object, Exception failure) {
+    if (failure instanceof S3Exception refused && !code(refused).equals("NoSuchBucket")) {
+      if (refused.statusCode() == 404) return BucketException.damaged(object, "is missing");
+      if (code(refused).equals("InvalidObjectState"))
+        return BucketException.damaged(
+            object, "is in cold storage; thaw it with the store's tools");
+    }
+    return ofBucket(verb + " " + object.name(), failure);
+  }
+
+  BucketException ofBucket(String attempted, Exception failure) {
+    Refusal refusal =
+        failure instanceof S3Exception refused ? answered(refused) : unreachable(failure);
+    return new BucketException(
+        refusal.attempted(attempted).found(credentials.hiddenIn(refusal.found())));
+  }
+
+  private Refusal answered(S3Exception refused) {
+    int status = refused.statusCode();
+    String code = code(refused);
+    Refusal refusal;
+    if (WRONG_REGION.contains(code) || status == 301)
+      refusal =
+          Refusal.of(RefusalCode.BAD_INPUT, "%s is in another region".formatted(address))
+              .next("specify the bucket's region with --region");
+    else if (status == 401 || status == 403 || UNKNOWN_KEYS.contains(code))
+      refusal =
+          Refusal.of(RefusalCode.NOT_AUTHORISED, "%s rejects the credentials".formatted(address))
+              .next("check the access key, the secret key and their permissions for the bucket");
+    else if (status == 404)
+      refusal =
+          Refusal.of(RefusalCode.NOT_FOUND, "the bucket of %s does not exist".formatted(address))
+              .next("check the address; a new bucket must be created with the store's own tools");
+    else if (status == 429 || code.equals("SlowDown"))
+      refusal =
+          Refusal.of(RefusalCode.BUSY, "%s is throttling requests".formatted(address))
+              .next("wait, or limit the upload with --rate-limit");
+    else if (status >= 500 && status != 501 || PASSING.contains(code))
+      refusal =
+          Refusal.of(RefusalCode.UNREACHABLE, "%s reports an error".formatted(address))
+              .next("check the store, including its free space");
+    else
+      refusal =
+          Refusal.of(RefusalCode.UNSUPPORTED, "%s refuses the request".formatted(address))
+              .next("check the bucket's settings and quota");
+    String message =
+        refused.awsErrorDetails() == null ? null : refused.awsErrorDetails().errorMessage();
+    return refusal.found(
+        "HTTP %d %s".formatted(status, code).strip() + (message == null ? "" : ": " + message));
+  }
+
+  private Refusal unreachable(Exception failure) {
+    Throwable cause = failure;
+    while (cause.getCause() != null) cause = cause.getCause();
+    return Refusal.of(RefusalCode.UNREACHABLE, "%s is unreachable".formatted(address))
+        .found(
+            cause instanceof UnknownHostException
+                ? "unknown host " + cause.getMessage()
+                : Objects.requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName()))
+        .next(
+            "check the network and the endpoint; for a private certificate authority, use --ca-file");
+  }
+
+  private static String code(S3Exception refused) {
+    return refused.awsErrorDetails() == null
+        ? ""
+        : Objects.requireNonNullElse(refused.awsErrorDetails().errorCode(), "");
+  }
+}

@@ -1,0 +1,31 @@
+package io.backstay.bucket;
+
+/**
+ * Names a series: the points of one volume that one archive uploaded in one history of the group. A
+ * series begins with a full image and depends on no other, and only its archive deletes from it
+ * (rule Q10).
+ *
+ * @param volume the {@link BucketKey#pseudonym pseudonym} of the volume's name
+ * @param id 16 hexadecimal digits
+ */
+public record SeriesName(String volume, String id) {
+  /** The prefix of all records in the series. */
+  public String records() {
+    return "%s%s/%s/".formatted(Bucket.RECORDS, volume, id);
+  }
+
+  /** The prefix of all pieces and manifests in the series. */
+  public String pieces() {
+    return "%s%s/%s/".formatted(Bucket.PIECES, volume, id);
+  }
+
+  /** The prefix of one upload's record. It exists more than once if an answer was lost. */
+  public String records(String upload) {
+    return records() + upload + "/";
+  }
+
+  /** The prefix of one upload's pieces and manifests. */
+  public String pieces(String upload) {
+    return pieces() + upload + "/";
+  }
+}

@@ -1,0 +1,96 @@
+package io.backstay.bucket;
+
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * Up to four threads that repeat one step until it has nothing left to do or one of them fails.
+ * They are platform threads, because compression and encryption would keep the few carriers of
+ * virtual threads busy.
+ */
+public final class Workers {
+  /** One unit of work. */
+  public interface Step {
+    /** Returns false if there is nothing left to do. */
+    boolean run(Workers workers) throws RefusedException, IOException, InterruptedException;
+  }
+
+  /** The work for one item of {@link #forEach}. */
+  public interface Action<T> {
+    void run(T item) throws RefusedException, IOException, InterruptedException;
+  }
+
+  private final Time time;
+  private final Step step;
+  private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private final AtomicReference<Throwable> failure = new AtomicReference<>();
+
+  private Workers(Time time, Step step) {
+    this.time = time;
+    this.step = step;
+  }
+
+  /**
+   * Starts with one thread, and returns when all have ended. Throws the first failure. A step asks
+   * for more threads with {@link #addThread}.
+   */
+  static void run(Time time, Step step) throws RefusedException, IOException, InterruptedException {
+    Workers workers = new Workers(time, step);
+    workers.addThread();
+    workers.await();
+  }
+
+  /** Runs the action for all items, four at a time. */
+  public static <T> void forEach(Time time, List<T> items, Action<T> action)
+      throws RefusedException, IOException, InterruptedException {
+    if (items.isEmpty()) return;
+    AtomicInteger next = new AtomicInteger();
+    run(
+        time,
+        workers -> {
+          int index = next.getAndIncrement();
+          if (index >= items.size()) return false;
+          if (index + 1 < items.size()) workers.addThread();
+          action.run(items.get(index));
+          return true;
+        });
+  }
+
+  synchronized void addThread() {
+    if (threads.size() < PieceMemory.PIECES_AT_ONCE)
+      threads.add(time.forkPlatform("bucket", this::repeat));
+  }
+
+  private void repeat() {
+    try {
+      for (boolean hasMore = true; hasMore && failure.get() == null; ) hasMore = step.run(this);
+    } catch (RefusedException | IOException | InterruptedException | RuntimeException | Error e) {
+      failure.compareAndSet(null, e);
+    }
+  }
+
+  private void await() throws RefusedException, IOException, InterruptedException {
+    // Even after an interrupt, no thread may outlive the call: the caller closes what they read.
+    for (int i = 0; i < threads.size(); ) {
+      try {
+        threads.get(i).join();
+        i++;
+      } catch (InterruptedException e) {
+        failure.compareAndSet(null, e);
+      }
+    }
+    switch (failure.get()) {
+      case null -> {}
+      case RefusedException e -> throw e;
+      case IOException e -> throw e;
+      case InterruptedException e -> throw e;
+      case Error e -> throw e;
+      case Throwable e -> throw (RuntimeException) e;
+    }
+  }
+}

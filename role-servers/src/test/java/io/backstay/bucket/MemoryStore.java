@@ -1,0 +1,165 @@
+package io.backstay.bucket;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+
+/** The in-memory twin of an S3 bucket with versions and enforced locks. It can inject faults. */
+public final class MemoryStore implements ObjectStore {
+  /** Runs before and after each request; it may throw, as the network or a crash would. */
+  public interface Faults {
+    void at(String request, String name) throws IOException;
+  }
+
+  private static final class Version {
+    final String id;
+    final Instant received;
+    Kind kind;
+    ByteBuffer content;
+    Instant lockedUntil;
+
+    Version(String id, Instant received, Kind kind, ByteBuffer content, Instant lockedUntil) {
+      this.id = id;
+      this.received = received;
+      this.kind = kind;
+      this.content = content;
+      this.lockedUntil = lockedUntil;
+    }
+  }
+
+  private final Supplier<Instant> clock;
+
+  /** Newest version first. */
+  private final NavigableMap<String, List<Version>> objects = new TreeMap<>();
+
+  private long versions;
+  public volatile Faults faults = (_, _) -> {};
+
+  /** Whether a listing omits an entry. */
+  public volatile Predicate<ObjectRef> omits = _ -> false;
+
+  public MemoryStore(Supplier<Instant> clock) {
+    this.clock = clock;
+  }
+
+  @Override
+  public synchronized ObjectRef put(String name, ByteBuffer content, Optional<Instant> lockedUntil)
+      throws IOException {
+    faults.at("put", name);
+    ByteBuffer copy = ByteBuffer.allocate(content.remaining()).put(content.duplicate()).flip();
+    ObjectRef stored = add(name, Kind.DATA, copy, lockedUntil.orElse(Instant.MIN));
+    faults.at("after put", name);
+    return stored;
+  }
+
+  private ObjectRef add(String name, Kind kind, ByteBuffer content, Instant lockedUntil) {
+    Version version = new Version("v" + ++versions, clock.get(), kind, content, lockedUntil);
+    objects.computeIfAbsent(name, _ -> new ArrayList<>()).addFirst(version);
+    return new ObjectRef(name, version.id, content.remaining());
+  }
+
+  @Override
+  public synchronized void get(ObjectRef object, ByteBuffer into) throws IOException {
+    require(object);
+    if (version(object).kind == Kind.COLD)
+      throw BucketException.damaged(object, "is in cold storage");
+    into.put(version(object).content.duplicate());
+  }
+
+  @Override
+  public synchronized void require(ObjectRef object) throws IOException {
+    faults.at("get", object.name());
+    int bytes = version(object).content.remaining();
+    if (bytes != object.bytes()) throw BucketException.ofOtherSize(object, bytes);
+  }
+
+  private Version version(ObjectRef object) throws BucketException {
+    return find(object).orElseThrow(() -> BucketException.damaged(object, "is missing"));
+  }
+
+  private Optional<Version> find(ObjectRef object) {
+    return objects.getOrDefault(object.name(), List.of()).stream()
+        .filter(one -> one.id.equals(object.version()))
+        .findFirst();
+  }
+
+  @Override
+  public void list(String prefix, Visitor visitor) throws IOException {
+    faults.at("list", prefix);
+    for (Entry entry : entries(prefix)) if (!omits.test(entry.object())) visitor.visit(entry);
+  }
+
+  /** A listing without faults. */
+  public synchronized List<Entry> entries(String prefix) {
+    List<Entry> all = new ArrayList<>();
+    objects
+        .subMap(prefix, prefix + Character.MAX_VALUE)
+        .forEach((name, known) ->
+            known.forEach(one ->
+                all.add(
+                    new Entry(
+                        new ObjectRef(name, one.id, one.content.remaining()),
+                        one.kind,
+                        one.received))));
+    return all;
+  }
+
+  @Override
+  public synchronized boolean delete(ObjectRef object) throws IOException {
+    faults.at("delete", object.name());
+    if (find(object).filter(one -> one.lockedUntil.isAfter(clock.get())).isPresent()) return false;
+    expire(object);
+    faults.at("after delete", object.name());
+    return true;
+  }
+
+  /** Removes a version in spite of its lock. */
+  public synchronized void expire(ObjectRef object) {
+    find(object).ifPresent(one -> objects.get(object.name()).remove(one));
+    objects.remove(object.name(), List.of());
+  }
+
+  /** Does what an ordinary S3 deletion does. */
+  public synchronized void hide(String name) {
+    add(name, Kind.DELETE_MARKER, ByteBuffer.allocate(0), Instant.MIN);
+  }
+
+  public synchronized void freeze(ObjectRef object) throws BucketException {
+    version(object).kind = Kind.COLD;
+  }
+
+  /** Changes a version's bytes in place, as a faulty store might. */
+  public synchronized void corrupt(ObjectRef object, UnaryOperator<ByteBuffer> change)
+      throws BucketException {
+    version(object).content = change.apply(version(object).content);
+  }
+
+  public synchronized ByteBuffer content(ObjectRef object) throws BucketException {
+    return version(object).content.duplicate();
+  }
+
+  @Override
+  public synchronized void lock(ObjectRef object, Instant until) throws IOException {
+    faults.at("lock", object.name());
+    Version version = version(object);
+    if (until.isAfter(version.lockedUntil)) version.lockedUntil = until;
+  }
+
+  @Override
+  public Optional<Instant> clock() {
+    return Optional.of(clock.get());
+  }
+
+  @Override
+  public Optional<List<String>> harmfulRules() {
+    return Optional.of(List.of());
+  }
+}

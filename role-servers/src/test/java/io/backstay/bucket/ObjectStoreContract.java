@@ -1,0 +1,106 @@
+package io.backstay.bucket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Test;
+
+/** What every {@link ObjectStore} must do. */
+abstract class ObjectStoreContract {
+  /** A new, empty store. */
+  abstract ObjectStore open() throws Exception;
+
+  static ObjectRef put(ObjectStore store, String name, String text) throws IOException {
+    return store.put(name, UTF_8.encode(text), Optional.empty());
+  }
+
+  static String text(ObjectStore store, ObjectRef object) throws IOException {
+    return new String(Bucket.download(store, object), UTF_8);
+  }
+
+  static List<ObjectRef> listed(ObjectStore store, String prefix) throws IOException {
+    List<ObjectRef> all = new ArrayList<>();
+    store.list(prefix, entry -> all.add(entry.object()));
+    return all;
+  }
+
+  static void assertDamage(ThrowingCallable request, String how) {
+    assertThatThrownBy(request)
+        .isInstanceOfSatisfying(
+            BucketException.class, e -> assertThat(e.isDamage()).as(e.getMessage()).isTrue())
+        .hasMessageContaining(how);
+  }
+
+  @Test
+  void anObjectIsListedAndReturnedAsItWasStored() throws Exception {
+    ObjectStore store = open();
+    byte[] content = new byte[(3 << 20) + 1];
+    new Random(1).nextBytes(content);
+    ObjectRef large = store.put("pieces/a/b/c/1", ByteBuffer.wrap(content), Optional.empty());
+    ObjectRef other = put(store, "pieces/a/bb/c/2", "other");
+    assertThat(Bucket.download(store, large)).isEqualTo(content);
+    assertThat(listed(store, "pieces/a/b/")).containsExactly(large);
+    assertThat(listed(store, "pieces/a/b")).containsExactlyInAnyOrder(large, other);
+    assertThat(listed(store, "records/")).isEmpty();
+  }
+
+  @Test
+  void aDeletedObjectIsMissingAndLeavesNoMarker() throws Exception {
+    ObjectStore store = open();
+    ObjectRef object = put(store, "pieces/a/b/c/1", "text");
+    store.require(object);
+    assertThat(store.delete(object)).isTrue();
+    assertThat(store.delete(object)).as("a repeated deletion").isTrue();
+    assertThat(listed(store, "")).isEmpty();
+    assertDamage(() -> store.require(object), "is missing");
+    assertDamage(() -> text(store, object), "is missing");
+  }
+
+  @Test
+  void anObjectOfAnotherSizeIsDamaged() throws Exception {
+    ObjectStore store = open();
+    ObjectRef stored = put(store, "kits/a/1", "text");
+    ObjectRef longer = new ObjectRef(stored.name(), stored.version(), 5);
+    assertDamage(() -> text(store, longer), "has 4 bytes instead of 5");
+    assertDamage(() -> store.require(longer), "has 4 bytes instead of 5");
+  }
+
+  @Test
+  void aBucketIsMarkedForOneKeyOnly() throws Exception {
+    ObjectStore store = open();
+    Bucket first = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+    Bucket second = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+    assertThatThrownBy(first::requireMarker)
+        .hasMessageContaining("does not contain this group's copy");
+    new BucketProbe(first).run(Duration.ZERO);
+    new BucketProbe(first).run(Duration.ZERO);
+    first.requireMarker();
+    assertThatThrownBy(() -> new BucketProbe(second).run(Duration.ZERO))
+        .hasMessageContaining("another key");
+    assertThat(listed(store, "")).hasSize(1);
+  }
+
+  @Test
+  void aListingAndADeletionContinueBeyondOnePage() throws Exception {
+    ObjectStore store = open();
+    List<Integer> numbers = IntStream.range(0, ObjectStore.PAGE_ENTRIES + 3).boxed().toList();
+    Workers.forEach(Time.system(), numbers, number -> put(store, "pieces/" + number, "x"));
+    assertThat(listed(store, "pieces/")).hasSameSizeAs(numbers).doesNotHaveDuplicates();
+    assertThat(
+            new Bucket(store, new BucketKey(BucketKey.generate()), Time.system())
+                .deleteAll("pieces/"))
+        .isTrue();
+    assertThat(listed(store, "")).isEmpty();
+  }
+}

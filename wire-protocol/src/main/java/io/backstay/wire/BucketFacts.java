@@ -1,0 +1,109 @@
+package io.backstay.wire;
+
+import io.backstay.model.Point;
+import io.backstay.model.Refusal;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What one archive knows about a bucket. Contains no secrets.
+ *
+ * @param address for people
+ * @param lockSeconds the minimum time for which kept points stay locked; 0 for no locks
+ * @param writable false while the group only reads the bucket (rule Q7)
+ * @param since when the archive began to use the bucket, or last started
+ * @param checking whether a check is running or has been requested
+ * @param trouble why the last check failed
+ * @param check the last successful check
+ * @param copies one for each volume that the archive has uploaded, or was asked to
+ * @param volumes all volumes of the group that had points in the bucket at the last check,
+ *     whichever archive uploaded them
+ */
+public record BucketFacts(
+    String name,
+    String address,
+    long lockSeconds,
+    boolean writable,
+    Instant since,
+    boolean checking,
+    Optional<Refusal> trouble,
+    Optional<Check> check,
+    Usage usage,
+    List<Copy> copies,
+    List<String> volumes) {
+  /** How often an archive checks each bucket (rule Q11). */
+  public static final Duration CHECK_EVERY = Duration.ofDays(1);
+
+  /**
+   * The outcome of listing the whole bucket.
+   *
+   * @param totalBytes of all objects, including those of other archives and old versions
+   * @param groupBytes of this archive's copies of the recovery kit and the catalog
+   * @param seriesBytes of the series that this archive writes to
+   * @param hidden objects that somebody has overwritten or covered with a delete marker
+   * @param cold objects in a storage class that cannot be read at once
+   * @param lifecycle names of the lifecycle rules that expire or freeze objects; empty if the rules
+   *     cannot be read
+   */
+  public record Check(
+      Instant time,
+      long totalBytes,
+      long groupBytes,
+      long seriesBytes,
+      long hidden,
+      long cold,
+      Optional<List<String>> lifecycle) {}
+
+  /**
+   * What the store may charge for.
+   *
+   * @param month in UTC, such as "2026-12"
+   * @param writes PUT and LIST requests, including lock extensions
+   * @param reads GET, HEAD and DELETE requests
+   */
+  public record Usage(String month, long writes, long reads, long downloadedBytes) {}
+
+  /**
+   * The points of one volume that this archive has uploaded.
+   *
+   * @param points the number of restorable points
+   * @param newest the newest restorable point, with the end of its lock
+   * @param neededBytes data of the points that the policy keeps
+   * @param expiredBytes data that only waits for its lock to end, or for the next retention run
+   * @param damage describes the points that cannot be restored, if there are any
+   * @param uploaded when an upload last ended with all points in the bucket
+   * @param verified when a verification or a drill last succeeded
+   * @param trouble why the last attempt to upload failed
+   */
+  public record Copy(
+      String volume,
+      int points,
+      Optional<Point> newest,
+      long neededBytes,
+      long expiredBytes,
+      Optional<Damage> damage,
+      Optional<Instant> uploaded,
+      Optional<Instant> verified,
+      Optional<Refusal> trouble,
+      Reply.RetentionFacts retention) {}
+
+  /**
+   * @param points the number of points that cannot be restored
+   * @param ofNewest whether the last uploaded point is one of them
+   * @param found the first cause, for people
+   */
+  public record Damage(int points, boolean ofNewest, String found) {}
+
+  public Optional<Copy> copy(String volume) {
+    return copies.stream().filter(one -> one.volume().equals(volume)).findFirst();
+  }
+
+  /** Whether the bucket may have points of the volume. True as long as that is unknown. */
+  public boolean mayHave(String volume) {
+    return check.isEmpty()
+        || volumes.contains(volume)
+        || copy(volume).flatMap(Copy::newest).isPresent();
+  }
+}
