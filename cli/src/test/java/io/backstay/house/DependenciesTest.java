@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -42,9 +44,12 @@ class DependenciesTest {
 
   @Test
   void everyLibraryOnTheClassPathIsListedWithItsVersion() throws IOException {
-    Map<String, String> byArtifact = new TreeMap<>();
-    listed().forEach((name, row) -> byArtifact.put(name.substring(name.indexOf(':') + 1), row[0]));
-    Map<String, String> shipped = new TreeMap<>();
+    // Artifacts of different groups may have the same name, so the version is part of the key.
+    Set<String> documented = new TreeSet<>();
+    listed()
+        .forEach(
+            (name, row) -> documented.add(name.substring(name.indexOf(':') + 1) + " " + row[0]));
+    Set<String> shipped = new TreeSet<>();
     String classPath =
         System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
     for (String entry : classPath.split(File.pathSeparator)) {
@@ -53,11 +58,12 @@ class DependenciesTest {
       // Selenium's "annotations" has the same name as a library that is shipped.
       if (entry.contains("/org/jetbrains/")) continue;
       if (isForeign && !FOR_TESTS.matcher(jar.group(1)).matches())
-        shipped.put(jar.group(1), jar.group(2));
+        shipped.add(jar.group(1) + " " + jar.group(2));
     }
     assertThat(shipped).isNotEmpty();
-    shipped.remove("jspecify"); // some test class paths contain two versions
-    assertThat(byArtifact).containsAllEntriesOf(shipped);
+    shipped.removeIf(
+        one -> one.startsWith("jspecify ")); // some test class paths contain two versions
+    assertThat(documented).containsAll(shipped);
   }
 
   @Test

@@ -140,7 +140,8 @@ public final class LiveStore implements AutoCloseable {
     return store.ready();
   }
 
-  private static String program(String name) {
+  /** The path of "weed" or "garage". Skips the test, loudly, if the stores are not installed. */
+  public static String program(String name) {
     String directory = System.getenv("BACKSTAY_OBJECT_STORES");
     if (directory == null)
       System.err.println("!!! SKIPPED: BACKSTAY_OBJECT_STORES names no directory with " + name);

@@ -25,9 +25,11 @@ import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** Converts the {@link io.backstay.recovery.Way} of repairing a copy into steps (rule P6). */
@@ -109,7 +111,12 @@ record Remedies(Evidence evidence, Site site) {
     if (record().copies().stream()
         .anyMatch(archive -> evidence.at(archive).flatMap(Reply.VolumeFacts::newest).isPresent()))
       return Optional.empty();
-    return Stream.concat(Stream.of(record().primary()), record().copies().stream())
+    // If the volume's own archives are lost with their hosts, any other archive will do.
+    return Stream.of(
+            List.of(record().primary()),
+            record().copies(),
+            new TreeSet<>(evidence.heard().keySet()))
+        .flatMap(Collection::stream)
         .flatMap(archive ->
             buckets(archive)
                 .map(bucket -> new Replicate.Input(volume(), archive, bucket, null, null)))

@@ -76,13 +76,18 @@ record BucketPlanner(ServerCalls calls, Plan.Head head) {
     String archive = choice.first(input.archive(), List.of(input.to()));
     requireNoSeed(input);
     Point point = find(archive, input.archive(), record, input.which()).point();
+    boolean isSourceLost =
+        new ServersAsked(calls)
+            .answers(record.volume(), List.of(record.storage())).values().stream()
+                .allMatch(Optional::isEmpty);
     return ReplicatePlan.fetch(
         head,
         record,
         archive,
         Rate.bytesPerSecond(input.rateLimit()),
         ServerCalls.known(choice.heard().get(archive), record.volume()),
-        new ReplicatePlan.Fetch(new BucketUse(input.archive(), point.storedBytes()), point.gid()));
+        new ReplicatePlan.Fetch(
+            new BucketUse(input.archive(), point.storedBytes()), point.gid(), isSourceLost));
   }
 
   private static void requireNoSeed(Replicate.Input input) throws RefusedException {

@@ -35,8 +35,12 @@ public record ReplicatePlan(
     @JsonInclude(JsonInclude.Include.NON_NULL) Boolean isUpload,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> fetch)
     implements Plan {
-  /** The point to download. */
-  public record Fetch(BucketUse bucket, long gid) {}
+  /**
+   * The point to download.
+   *
+   * @param isSourceLost whether the storage server is unreachable or no longer knows the volume
+   */
+  public record Fetch(BucketUse bucket, long gid, boolean isSourceLost) {}
 
   /** The archive uploads to the bucket. The volume's record does not list buckets. */
   public static ReplicatePlan upload(
@@ -91,10 +95,13 @@ public record ReplicatePlan(
 
   /**
    * The servers other than the destination that need the record. A refill leaves the record
-   * unchanged, so it works even if the storage server is lost too.
+   * unchanged, so it works even if the storage server is lost too. So must a fetch; the storage
+   * server then gets the record when the volume is restored.
    */
   public List<String> told() {
-    return Boolean.TRUE.equals(isRefill) ? List.of(archive) : List.of(archive, record.storage());
+    return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()
+        ? List.of(archive)
+        : List.of(archive, record.storage());
   }
 
   /**

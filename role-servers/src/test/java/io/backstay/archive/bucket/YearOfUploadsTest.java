@@ -26,14 +26,14 @@ import org.junit.jupiter.params.provider.CsvSource;
  * A year of uploads, retention and daily checks, at a small scale (rules Q4, Q10, Q11). The volume
  * has 1,200 blocks, of which 24 change each day, at random. If a block stands for 870 MiB, that is
  * 1 TiB with 20 GiB of changes a day. The printed figures are the basis of the costs in the manual,
- * with {@code -Dbackstay.uploads=24} for hourly uploads.
+ * where a block counts as 54 pieces.
  */
 @Extra
 class YearOfUploadsTest {
   private static final int BLOCKS = 1200;
   private static final int BLOCK_BYTES = 16 << 10;
   private static final int CHANGES_A_DAY = 24;
-  private static final int UPLOADS_A_DAY = Integer.getInteger("backstay.uploads", 1);
+  private static final int UPLOADS_A_DAY = 4;
 
   /**
    * A full image and its diffs take about two volumes and cover 50 days. Thirty days of points and
