@@ -255,6 +255,7 @@ final class MemoryServer {
       }
       case PoolWork.ChangeDisk change -> requireGrant(change.grant());
       case PoolWork.CheckObjects _ -> {}
+      case BucketWork _ -> throw new RefusedException(RefusalCode.NOT_FOUND, "no bucket here");
       case RestoreInPlace restore -> requireGrant(restore.grant());
       case Work.Verify verify -> points.find(start.volume(), verify.gid());
       case Work.SetRetention set -> requireGrant(set.grant());
@@ -373,6 +374,7 @@ final class MemoryServer {
       case PoolWork.ChangeDisk _ ->
           operation.end(new WorkResult.DiskChanged(true, "", 2, true, 0, 0));
       case PoolWork.CheckObjects _ -> operation.end(WorkResult.ObjectsChecked.NOTHING);
+      case BucketWork _ -> throw new IllegalStateException("was refused when it started");
       case Work.SetRetention _ -> operation.end(new WorkResult.RetentionSet());
       case Work.Retain _ -> operation.end(new WorkResult.Retained(1, 1, 1.5));
       case Work.Replicate replicate -> {

@@ -1,6 +1,7 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.ArchiveOperations;
+import io.backstay.archive.bucket.Buckets;
 import io.backstay.archive.diffs.WrittenHistory;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.Generations;
@@ -150,6 +151,7 @@ final class HistoryGround {
     histories = new VolumeHistories(store, parts.time());
     points = new PointImages(store, histories);
     Intakes intakes = new Intakes(parts, store, histories, points);
+    ArchiveParts at = new ArchiveParts(parts, store, histories, points);
     ArchiveOperations role =
         new ArchiveOperations(
             parts,
@@ -160,7 +162,8 @@ final class HistoryGround {
             points,
             new EarlierVolumes(parts, store, histories, points),
             new DeletedVolumes(parts, store, histories, points),
-            new Scrubber(new ArchiveParts(parts, store, histories, points)));
+            new Scrubber(at),
+            new Buckets(at));
     operations = new Operations<>(parts, store, role, new DestroyCheck(new LenientCatalog()));
     histories.start();
   }
