@@ -24,7 +24,10 @@ record S3Errors(BucketAddress address, BucketCredentials credentials) {
   private static final Set<String> PASSING =
       Set.of("RequestTimeout", "BadDigest", "IncompleteBody", "OperationAborted");
 
-  /** Whether the store knows the credentials but refuses the request, for example for a lock. */
+  /**
+   * Whether the store accepted the credentials but denied the request, for example because the
+   * object is locked.
+   */
   static boolean isDenied(Exception failure) {
     return failure instanceof S3Exception refused
         && !UNKNOWN_KEYS.contains(code(refused))

@@ -56,7 +56,10 @@ final class KnownCatalog {
 
   private Instant copied = Instant.MIN;
 
-  /** The records behind {@link #newest}, and their lazily computed hash. Guarded by the lock. */
+  /**
+   * The records behind {@link #newest}, and their lazily computed hash. Written under the lock;
+   * {@link #copy} reads the records without it.
+   */
   private volatile Optional<Reply.CatalogRecords> held = Optional.empty();
 
   private Optional<String> hashOfVolumes = Optional.empty();

@@ -199,7 +199,7 @@ public final class LiveStore implements AutoCloseable {
     }
   }
 
-  /** Creates a bucket without versions, and returns an address with a prefix in it. */
+  /** Creates an unversioned bucket, and returns the address of a key prefix inside it. */
   public BucketAddress plainBucket(String name) {
     client.createBucket(one -> one.bucket(name));
     return address(name);

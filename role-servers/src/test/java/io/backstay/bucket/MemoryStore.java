@@ -121,7 +121,7 @@ public final class MemoryStore implements ObjectStore {
     return true;
   }
 
-  /** Removes a version in spite of its lock. */
+  /** Deletes an object version even if it is locked, to simulate a store that loses data. */
   public synchronized void expire(ObjectRef object) {
     find(object).ifPresent(one -> objects.get(object.name()).remove(one));
     objects.remove(object.name(), List.of());

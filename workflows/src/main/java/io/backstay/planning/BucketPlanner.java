@@ -34,7 +34,7 @@ import java.util.function.Predicate;
 
 /** Plans the runs that name a bucket in place of an archive (rule Q3). */
 record BucketPlanner(ServerCalls calls, Plan.Head head) {
-  /** Whether the name can only be that of a bucket. Accepts null. */
+  /** Whether to treat the name as a bucket, because no server has it. False for null. */
   boolean isFor(String name) {
     return name != null && BucketChoice.mayBeBucket(calls.catalog(), name);
   }

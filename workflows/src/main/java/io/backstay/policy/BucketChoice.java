@@ -24,7 +24,9 @@ import java.util.stream.Stream;
  * @param heard the answers of the reachable archives
  */
 public record BucketChoice(CatalogView view, Map<String, Reply.Volumes> heard) {
-  /** Whether a name can only be that of a bucket, if it is valid at all. Accepts null. */
+  /**
+   * Whether no server has this name, so that it is either a bucket or a mistake. False for null.
+   */
   public static boolean mayBeBucket(CatalogView view, String name) {
     return name != null && view.server(name).isEmpty();
   }

@@ -95,8 +95,8 @@ public record ReplicatePlan(
 
   /**
    * The servers other than the destination that need the record. A refill leaves the record
-   * unchanged, so it works even if the storage server is lost too. So must a fetch; the storage
-   * server then gets the record when the volume is restored.
+   * unchanged, so it works even if the storage server is lost too. A fetch from a bucket also skips
+   * a lost storage server, which gets the record when the volume is restored.
    */
   public List<String> told() {
     return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()

@@ -60,7 +60,10 @@ public final class BucketCommands {
     @Parameters(index = "0", paramLabel = "NAME", description = "Name of the bucket in this group.")
     String name;
 
-    /** Waits until the archives have uploaded the kit and read it back, and prints the outcome. */
+    /**
+     * Waits until each archive has uploaded the recovery kit and read it back, then prints the
+     * bucket's status. Returns the exit code.
+     */
     int confirm(Map<String, String> missed, String next)
         throws RefusedException, IOException, InterruptedException {
       Partial<List<BucketStatus>> checked = shell.client().buckets().check(name, false);

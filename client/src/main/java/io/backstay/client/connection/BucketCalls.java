@@ -22,7 +22,7 @@ public record BucketCalls(Servers servers) {
 
   /** Whether the name is that of a bucket, as far as the archives can tell. */
   public boolean mayExist(String name) throws IOException, InterruptedException {
-    // A request for the bucket's name as a volume keeps the answers short.
+    // Only the list of buckets is needed, so ask about a volume that is unlikely to exist.
     return BucketChoice.mayBeBucket(servers.catalog(), name)
         && choice(new Command.ListVolumes(name)).mayExist(name);
   }

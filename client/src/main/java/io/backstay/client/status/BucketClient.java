@@ -70,7 +70,7 @@ public final class BucketClient {
     for (BucketStatus bucket : status(Optional.of(name)).value())
       for (String archive : bucket.archives())
         servers.tell(archive, new BucketCommand.CheckBucket(name, acknowledge));
-    // A request for the bucket's name as a volume keeps the answers short.
+    // Only the bucket's state is needed, so ask about a volume that is unlikely to exist.
     while (ask(new Command.ListVolumes(name)).answers().values().stream()
         .anyMatch(one -> one.bucket(name).filter(BucketFacts::checking).isPresent()))
       time.sleep(LOOK_EVERY);

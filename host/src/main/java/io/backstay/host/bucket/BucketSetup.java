@@ -96,7 +96,8 @@ public final class BucketSetup {
             wanted.archives().isEmpty()
                 ? present.map(BucketSettings::archives).orElse(List.of())
                 : wanted.archives(),
-            // New credentials must not let a rehearsal write.
+            // Keep the stored history id. A group that was restored from a copy, perhaps only as a
+            // test, must stay read-only until 'bucket resume', even if its credentials change.
             present.map(BucketSettings::history).orElse(view.mark().history().id()),
             known.flatMap(BucketSettings::before),
             false);

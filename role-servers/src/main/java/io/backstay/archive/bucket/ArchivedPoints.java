@@ -23,7 +23,10 @@ import java.util.Optional;
  * @param bucket name of the bucket that the points are held for
  */
 record ArchivedPoints(ArchiveParts at, String volume, String bucket) implements LocalPoints {
-  /** If a bucket stays away for longer, the archive's retention goes on, which may cost a full. */
+  /**
+   * If a bucket is unreachable for longer, the archive may delete the base of the next diff, and
+   * must then upload a full image.
+   */
   private static final Duration HELD_FOR = Duration.ofDays(7);
 
   /** Limits the writes to the volume's metadata, since an upload asks after every piece. */

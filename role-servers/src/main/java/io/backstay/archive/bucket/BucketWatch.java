@@ -48,7 +48,10 @@ final class BucketWatch {
   /** One percent of the pieces in each month. */
   private static final double DAILY_SAMPLE = 0.01 / 30;
 
-  /** A retried request can store an object twice, but only within minutes and with one size. */
+  /**
+   * Tells a retried upload from tampering. A second version of an object counts as a retry if it
+   * has the same size and arrived within this time.
+   */
   private static final Duration RETRIES_MAX = Duration.ofHours(1);
 
   private final AttachedBucket attached;

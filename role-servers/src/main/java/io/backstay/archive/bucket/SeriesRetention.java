@@ -28,7 +28,10 @@ final class SeriesRetention {
   private final List<Upload> best;
   private final Map<String, Uploads.Needs> needs;
 
-  /** Why each point is kept, by gid. Points that no policy keeps are missing. */
+  /**
+   * Maps a restore point's gid to the reasons for keeping it. A point that no retention policy
+   * keeps has no entry.
+   */
   private final Map<Long, List<String>> reasons = new HashMap<>();
 
   private final Set<String> wanted;

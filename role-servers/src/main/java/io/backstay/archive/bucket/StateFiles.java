@@ -44,7 +44,7 @@ record StateFiles(Directory directory) {
     return Optional.empty();
   }
 
-  /** Atomic, and durable when it returns. */
+  /** Replaces the file atomically. The new content is on disk when this returns. */
   void write(String name, Object value) throws IOException {
     byte[] content = Cbor.write(value);
     directory.publish(
