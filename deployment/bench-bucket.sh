@@ -18,7 +18,7 @@ start_store() {
   until $s3 -X PUT -d ready "$AWS_ENDPOINT_URL/bench/ready" 2>/dev/null; do kill -0 $writer; sleep 1; done
 }
 
-# stored PREFIX: the bytes of all objects below that prefix; there must be fewer than a thousand.
+# stored FOLDER: the bytes of all objects in it; there must be fewer than a thousand.
 stored() { $s3 "$AWS_ENDPOINT_URL/bench?list-type=2&prefix=$1%2F" | grep -o '<Size>[0-9]*' | awk -F '>' '{ sum += $2 } END { printf "%.0f\n", sum }'; }
 
 # An ext4 with this host's own programs and libraries, about three quarters full.
@@ -51,24 +51,26 @@ bucket() {
   contender "backstay replicate" "$launcher replicate vol0 --to b$round $at" "$fetch; $same"
   contender "restic backup" "$restic backup $work/source" "$restic dump latest $work/source | cmp $work/source"
   race "first upload of a system image" "echo >>$work/rounds; $launcher bucket add b$round $url --lock 2d $pass $at >/dev/null; $restic init"
-  printf '%-40s %8d MiB\n' "stored by backstay" $(($(stored "backstay$rounds/") >> 20)) "stored by restic" $(($(stored "restic$rounds/") >> 20))
+  printf '%-40s %8d MiB\n' "stored by backstay" $(($(stored "backstay$rounds") >> 20)) "stored by restic" $(($(stored "restic$rounds") >> 20))
 
   names=() commands=() checks=()
   contender "backstay bucket restore" "$fetch" "$same"
   contender "restic restore --sparse" "$restic restore latest --sparse --target $work/copy; sync $work/copy$work/source" \
     "cmp $work/source $work/copy$work/source"
+  contender "dd, only writing as much data" \
+    "dd if=/dev/zero of=$work/copy bs=1M count=$(du -m "$work/source" | cut -f 1) oflag=direct conv=fsync" :
   race "restore to a file"
 
   fio --name=x --filename="$work/source" --rw=randwrite --bs=4k --refill_buffers --end_fsync=1 --size="$size" --io_size=$changed >/dev/null
   bs backup hash vol0 >/dev/null
   printf '\n%-40s %8d MiB\n' "changed in random blocks of 4 KiB" $((changed >> 20))
   settle
-  before=("$(stored "backstay$rounds/")" "$(io_bytes read "$(pid_of a0)")" "$(stored "restic$rounds/")")
+  before=("$(stored "backstay$rounds")" "$(io_bytes read "$(pid_of a0)")" "$(stored "restic$rounds")")
   timed "backstay replicate" replicate vol0 --to "b$rounds"
-  printf '%-40s %8d MiB\n' "uploaded by it" $((($(stored "backstay$rounds/") - before[0]) >> 20)) \
+  printf '%-40s %8d MiB\n' "uploaded by it" $((($(stored "backstay$rounds") - before[0]) >> 20)) \
     "read from disk by the archive" $((($(io_bytes read "$(pid_of a0)") - before[1]) >> 20))
   timed_shell "restic backup" "$restic backup $work/source"
-  printf '%-40s %8d MiB\n' "uploaded by it" $((($(stored "restic$rounds/") - before[2]) >> 20))
+  printf '%-40s %8d MiB\n' "uploaded by it" $((($(stored "restic$rounds") - before[2]) >> 20))
   rm -f "$work/copy"
   took "$fetch; $same"
   peaks

@@ -269,4 +269,16 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     while (process(server).filter(next -> !next.equals(dead)).isEmpty())
       time().sleep(Duration.ofMillis(20));
   }
+
+  /**
+   * Adds a bucket in the new directory {@code parent/name}.
+   *
+   * @return the file with the passphrase
+   */
+  public Path addDirectoryBucket(String name, Path parent) throws IOException {
+    Path bucket = Files.createDirectory(parent.resolve(name));
+    Path passphrase = Files.writeString(parent.resolve("passphrase"), "walnut orbit candle fjord");
+    succeed("bucket", "add", name, bucket.toString(), "--passphrase-file", passphrase.toString());
+    return passphrase;
+  }
 }

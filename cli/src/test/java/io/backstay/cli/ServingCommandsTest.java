@@ -205,9 +205,10 @@ class ServingCommandsTest {
     // Otherwise the scrub's metrics would appear only after ten minutes.
     group.succeed("verify", "seen", "--full");
     group.succeed("verify", "seen", "--source");
-
-    LiveGroup.await(
-        "the meters are refreshed", () -> metrics().contains("backstay_proven_age_seconds{"));
+    group.addDirectoryBucket("usb", directory);
+    group.succeed("replicate", "seen", "--to", "usb");
+    for (String metric : List.of("proven_age_seconds", "bucket_damaged_points"))
+      LiveGroup.await(metric, () -> metrics().contains("backstay_%s{".formatted(metric)));
     MonitoringFiles.assertExposedBy(metrics());
 
     String token =

@@ -158,6 +158,7 @@ class AgedGroupTest {
     // The second archive gets one point per 64 diffs, which keeps this test short.
     group.succeed("replicate", VOLUME, "--to", "a1", "--merge");
     assertRestored(aged.lastGid(), "--archive", "a1");
+    assertUploaded(5000, 120_000);
     healImage();
     group.succeed("status");
     recoverLostVolume();
@@ -173,6 +174,29 @@ class AgedGroupTest {
     assertThat(gids().getFirst()).isEqualTo(5000);
     assertRestored(aged.lastGid(), "--gid", Long.toString(aged.lastGid()));
     assertArchiveDidNotCrash();
+  }
+
+  /** A bucket gets the snapshots, and one point a day. */
+  private void assertUploaded(long... snapshots) throws IOException {
+    Path passphrase = group.addDirectoryBucket("usb", directory);
+    group.succeed("replicate", VOLUME, "--to", "usb");
+    assertThat(gids("--archive", "usb")).hasSizeBetween(24, 45);
+    for (long gid : snapshots) {
+      Path file = directory.resolve("downloaded.img");
+      group.succeed(
+          "bucket",
+          "restore",
+          directory.resolve("usb").toString(),
+          VOLUME,
+          "--gid",
+          Long.toString(gid),
+          "--to",
+          file.toString(),
+          "--passphrase-file",
+          passphrase.toString());
+      Age.compare(file, gid);
+      Files.delete(file);
+    }
   }
 
   private void healImage() throws Exception {

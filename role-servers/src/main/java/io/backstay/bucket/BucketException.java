@@ -39,6 +39,21 @@ public final class BucketException extends IOException implements Explained {
     return damaged(object, "has %d bytes instead of %d".formatted(foundBytes, object.bytes()));
   }
 
+  /** A request for one object. */
+  public interface Request<T> {
+    T send() throws IOException;
+  }
+
+  /** The request's result; empty if its object is damaged. Every other failure is thrown. */
+  public static <T> Optional<T> unlessDamaged(Request<T> request) throws IOException {
+    try {
+      return Optional.of(request.send());
+    } catch (BucketException e) {
+      if (!e.isDamage()) throw e;
+      return Optional.empty();
+    }
+  }
+
   @Override
   public Refusal refusal() {
     return refusal;

@@ -201,7 +201,7 @@ public final class CatalogNode implements RoleService {
     } else if (store.needsRestart()) {
       close(new Mode.Empty());
       open();
-    } else if (store.isLeader() && (peers.isOwnClockWrong() || peers.isUnreachable())) {
+    } else if (store.isLeader() && peers.isUnfitToLead()) {
       // Raft would keep such a leader, although it serves nobody.
       store.stepDown();
     } else if (isAlone(store)) {

@@ -162,8 +162,13 @@ final class NodeWatch {
     return time.nanos() - askedNanos.getOrDefault(node, begunNanos) <= FRESH.toNanos();
   }
 
+  /** Whether this node could win an election, but would serve nobody. */
+  boolean isUnfitToLead() {
+    return isOwnClockWrong() || isUnreachable();
+  }
+
   /** Whether this node reaches others, but none of them reaches it, as behind a firewall. */
-  boolean isUnreachable() {
+  private boolean isUnreachable() {
     return others().stream().noneMatch(this::hasAsked) && !answering().isEmpty();
   }
 

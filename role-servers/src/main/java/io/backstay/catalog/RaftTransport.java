@@ -146,8 +146,9 @@ public final class RaftTransport implements RpcType {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
-      if (peers.isOwnClockWrong())
-        throw new IOException("a node with a wrong clock does not stand for election");
+      // A leader that has just stepped down times out before its followers, and would win again.
+      if (peers.isUnfitToLead())
+        throw new IOException("an unreachable node, or one with a wrong clock, is no candidate");
       return RequestVoteReplyProto.parseFrom(
           call(request.getServerRequest(), Kind.REQUEST_VOTE, request));
     }

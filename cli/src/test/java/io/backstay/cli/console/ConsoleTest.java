@@ -101,8 +101,10 @@ class ConsoleTest {
   /** The points of the volume "docs", oldest first. */
   private final List<Backup> backups = new ArrayList<>();
 
-  /** The signatures of all links and tokens, without which they are worthless. */
-  private final List<String> signatures = new ArrayList<>();
+  /**
+   * The passphrase, and the signatures of all links and tokens, without which they are worthless.
+   */
+  private final List<String> confidential = new ArrayList<>();
 
   /** A point, with copies of what it must contain. */
   private record Backup(long gid, Instant time, Path files, Path image) {}
@@ -188,7 +190,7 @@ class ConsoleTest {
 
   /** Remembers a link or token for the search at the end. */
   private String secret(String text) {
-    signatures.add(text.substring(text.indexOf('#') + 1).split("\\.")[2]);
+    confidential.add(text.substring(text.indexOf('#') + 1).split("\\.")[2]);
     return text;
   }
 
@@ -453,6 +455,22 @@ class ConsoleTest {
     assertThat(browser.texts("#app").getFirst()).doesNotContainPattern(HIDDEN);
   }
 
+  /** Rule Q11. The open page learns of the bucket without a reload. */
+  @Test
+  @Order(7)
+  void aBucketAppearsAmongTheHostsAndAtItsVolumes() throws IOException {
+    show("#/hosts");
+    browser.await("#disks");
+    assertThat(browser.has("#buckets")).isFalse();
+
+    confidential.add(Files.readString(group.addDirectoryBucket("usb", directory)));
+    group.succeed("replicate", "docs", "--to", "usb");
+
+    browser.awaitText("#buckets [data-name=usb]", "Healthy");
+    show("#/volumes/docs");
+    browser.awaitText("[data-bucket=usb]", "Bucket usb has 3 points");
+  }
+
   private static List<String> wordsInBash(String command) throws Exception {
     return List.of(NbdTools.run("bash", "-c", "printf '%s\\0' " + command).split("\0"));
   }
@@ -695,7 +713,7 @@ class ConsoleTest {
       if (route.method().equals("GET")) texts.put(route.path(), answer(route));
     texts.put("backstay log", group.succeed("log", "--last", "1000").toString());
     texts.put("nginx", Files.readString(nginx.accessLog()));
-    List<String> secrets = new ArrayList<>(signatures);
+    List<String> secrets = new ArrayList<>(confidential);
     secrets.add(Path.of(URI.create(groupFile.temporal().uiUrl()).getPath()).getName(0).toString());
     secrets.add("PRIVATE KEY");
     try (Stream<Path> files = Files.walk(group.directory())) {
@@ -709,7 +727,7 @@ class ConsoleTest {
     }
 
     assertThat(texts).containsKey(group.layout().log("g0").toString());
-    assertThat(secrets).hasSizeGreaterThan(signatures.size() + groupFile.servers().size());
+    assertThat(secrets).hasSizeGreaterThan(confidential.size() + groupFile.servers().size());
     texts.forEach((where, text) ->
         assertThat(secrets).as("the secrets in " + where).noneMatch(text::contains));
   }

@@ -150,7 +150,7 @@ public record BucketStatus(
     return "bucket %s: %s, %s, %s"
         .formatted(
             name,
-            count == 1 ? "1 volume" : count + " volumes",
+            ServerPool.count(count, "volume"),
             Plan.bytes(neededBytes + expiredBytes),
             protection());
   }

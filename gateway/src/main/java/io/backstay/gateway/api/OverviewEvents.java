@@ -9,6 +9,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.lang.reflect.RecordComponent;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -79,24 +80,22 @@ public final class OverviewEvents {
     List<Overview.Row> changed = new ArrayList<>();
     for (Overview.Row row : now.rows()) if (!row.equals(old.remove(row.id()))) changed.add(row);
     Map<String, Object> oldFields = before.map(OverviewEvents::fields).orElse(Map.of());
-    Map<String, Object> fields = new TreeMap<>(fields(now));
+    Map<String, Object> fields = fields(now);
     fields.entrySet().removeAll(oldFields.entrySet());
     return new Update(age.toMillis(), fields, changed, List.copyOf(old.keySet()));
   }
 
+  /** All components except the rows, including the empty ones, which JSON would leave out. */
   private static Map<String, Object> fields(Overview overview) {
-    return Map.ofEntries(
-        Map.entry("group", overview.group()),
-        Map.entry("time", overview.time()),
-        Map.entry("level", overview.level()),
-        Map.entry("findings", overview.findings()),
-        Map.entry("unknown", overview.unknown()),
-        Map.entry("servers", overview.servers()),
-        Map.entry("catalog", overview.catalog()),
-        Map.entry("temporal", overview.temporal()),
-        Map.entry("running", overview.running()),
-        Map.entry("unprotected", overview.unprotected()),
-        Map.entry("directory", overview.directory()));
+    Map<String, Object> fields = new TreeMap<>();
+    try {
+      for (RecordComponent component : Overview.class.getRecordComponents())
+        fields.put(component.getName(), component.getAccessor().invoke(overview));
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException("the accessors of a public record are public", e);
+    }
+    fields.remove("rows");
+    return fields;
   }
 
   /** JSON escapes line breaks, so the data is always a single line. */

@@ -151,12 +151,8 @@ public final class LoneBucket implements Closeable {
   /** Empty if the object is damaged, or was encrypted with another key. */
   private static Optional<CatalogCopy> catalog(Bucket from, ObjectStore.Entry entry)
       throws IOException {
-    try {
-      return CatalogCopy.read(from.read(entry.object()), entry.object().name());
-    } catch (BucketException e) {
-      if (!e.isDamage()) throw e;
-      return Optional.empty();
-    }
+    return BucketException.unlessDamaged(() -> from.read(entry.object()))
+        .flatMap(bytes -> CatalogCopy.read(bytes, entry.object().name()));
   }
 
   /**

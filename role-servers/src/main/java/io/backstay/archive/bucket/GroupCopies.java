@@ -135,13 +135,8 @@ final class GroupCopies {
   /** Empty if the object is damaged. */
   private static Optional<byte[]> read(Bucket bucket, String kind, ObjectRef object)
       throws IOException {
-    try {
-      return Optional.of(
-          kind.equals(Bucket.KITS) ? Bucket.download(bucket.store(), object) : bucket.read(object));
-    } catch (BucketException e) {
-      if (!e.isDamage()) throw e;
-      return Optional.empty();
-    }
+    return BucketException.unlessDamaged(() ->
+        kind.equals(Bucket.KITS) ? Bucket.download(bucket.store(), object) : bucket.read(object));
   }
 
   /**

@@ -221,12 +221,8 @@ record SeriesObjects(
   }
 
   private Optional<String> baseOf(ObjectRef stranger) throws IOException {
-    try {
-      return bucket.read(stranger, PointRecord.class).base();
-    } catch (BucketException e) {
-      if (!e.isDamage()) throw e;
-      return Optional.empty();
-    }
+    return BucketException.unlessDamaged(() -> bucket.read(stranger, PointRecord.class))
+        .flatMap(PointRecord::base);
   }
 
   /** Deletes the objects of drafts that were given up, and finishes interrupted deletions. */
