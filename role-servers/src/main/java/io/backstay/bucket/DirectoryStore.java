@@ -35,6 +35,7 @@ final class DirectoryStore implements ObjectStore {
   private static final int UPLOAD_DEPTH = 4;
 
   private final Path root;
+  private volatile boolean hadMarker;
 
   DirectoryStore(Path root) {
     this.root = root;
@@ -163,11 +164,17 @@ final class DirectoryStore implements ObjectStore {
     throw BucketException.damaged(new ObjectRef(name, "", 0), "is not the name of an object");
   }
 
-  private void requireRoot() throws BucketException {
-    if (Files.isDirectory(root)) return;
-    throw new BucketException(
-        Refusal.of(RefusalCode.NOT_FOUND, "the directory %s does not exist".formatted(root))
-            .next("mount its disk, or create the directory"));
+  /** An unmounted disk leaves its mount point behind, but takes the bucket's marker with it. */
+  private void requireRoot() throws IOException {
+    if (!Files.isDirectory(root))
+      throw new BucketException(
+          Refusal.of(RefusalCode.NOT_FOUND, "the directory %s does not exist".formatted(root))
+              .next("mount its disk, or create the directory"));
+    if (children("").stream().anyMatch(name -> name.startsWith(Bucket.MARKER))) hadMarker = true;
+    else if (hadMarker)
+      throw new BucketException(
+          Refusal.of(RefusalCode.NOT_FOUND, "the copy in %s has disappeared".formatted(root))
+              .next("mount its disk; if the directory was emptied, repeat 'backstay bucket add'"));
   }
 
   private BucketException failure(String attempted, IOException cause) {

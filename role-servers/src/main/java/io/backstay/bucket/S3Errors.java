@@ -76,7 +76,7 @@ record S3Errors(BucketAddress address, BucketCredentials credentials) {
     else if (status == 429 || code.equals("SlowDown"))
       refusal =
           Refusal.of(RefusalCode.BUSY, "%s is throttling requests".formatted(address))
-              .next("wait, or limit the upload with --rate-limit");
+              .next("try again later, or slow the transfer down with --rate-limit");
     else if (status >= 500 && status != 501 || PASSING.contains(code))
       refusal =
           Refusal.of(RefusalCode.UNREACHABLE, "%s reports an error".formatted(address))
@@ -100,7 +100,7 @@ record S3Errors(BucketAddress address, BucketCredentials credentials) {
                 ? "unknown host " + cause.getMessage()
                 : Objects.requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName()))
         .next(
-            "check the network and the endpoint; for a private certificate authority, use --ca-file");
+            "check the network. A store other than AWS needs --endpoint, and a private certificate authority needs --ca-file");
   }
 
   private static String code(S3Exception refused) {

@@ -35,6 +35,20 @@ class DirectoryStoreTest extends ObjectStoreContract {
   }
 
   @Test
+  void nothingIsWrittenToAMountPointOnceItsDiskIsGone() throws IOException {
+    Path mountPoint = Files.createDirectory(directory.resolve("usb"));
+    ObjectStore store = new DirectoryStore(mountPoint);
+    put(store, Bucket.MARKER + "0123456789abcdef", "text");
+    ObjectRef piece = put(store, "pieces/a/1", "text");
+    Files.move(mountPoint, directory.resolve("unplugged"));
+    Files.createDirectory(mountPoint);
+
+    assertThatThrownBy(() -> put(store, "pieces/a/2", "text")).hasMessageContaining("disappeared");
+    assertThatThrownBy(() -> store.require(piece)).hasMessageContaining("disappeared");
+    assertThat(mountPoint).isEmptyDirectory();
+  }
+
+  @Test
   void aForgedNameCannotLeaveTheDirectory() throws IOException {
     Files.writeString(directory.resolve("secret"), "text");
     ObjectStore store = new DirectoryStore(Files.createDirectory(directory.resolve("bucket")));

@@ -4,8 +4,11 @@ import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * What one archive knows about a bucket. Contains no secrets.
@@ -19,7 +22,7 @@ import java.util.Optional;
  * @param check the last successful check
  * @param copies one for each volume that the archive has uploaded, or was asked to
  * @param volumes all volumes of the group that had points in the bucket at the last check,
- *     whichever archive uploaded them
+ *     whichever archive uploaded them, each with the time of the point that was uploaded last
  */
 public record BucketFacts(
     String name,
@@ -32,7 +35,7 @@ public record BucketFacts(
     Optional<Check> check,
     Usage usage,
     List<Copy> copies,
-    List<String> volumes) {
+    Map<String, Instant> volumes) {
   /** How often an archive checks each bucket (rule Q11). */
   public static final Duration CHECK_EVERY = Duration.ofDays(1);
 
@@ -102,8 +105,14 @@ public record BucketFacts(
 
   /** Whether the bucket may have points of the volume. True as long as that is unknown. */
   public boolean mayHave(String volume) {
-    return check.isEmpty()
-        || volumes.contains(volume)
-        || copy(volume).flatMap(Copy::newest).isPresent();
+    return check.isEmpty() || newest(volume).isPresent();
+  }
+
+  /** The time of the volume's newest point, as far as this archive knows. */
+  public Optional<Instant> newest(String volume) {
+    return Stream.concat(
+            Stream.ofNullable(volumes.get(volume)),
+            copy(volume).flatMap(Copy::newest).map(Point::time).stream())
+        .max(Comparator.naturalOrder());
   }
 }

@@ -23,6 +23,7 @@ import io.backstay.workflow.Restore;
 import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.SwitchTarget;
 import io.backstay.workflow.Synchronize;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -124,12 +125,15 @@ record Remedies(Evidence evidence, Site site) {
         .map(run -> Remedy.harmless(Way.REPLICATE, new Step.Run(run)));
   }
 
-  /** The archive's buckets that may have points of the volume, starting with the certain ones. */
+  /** The archive's buckets that may have points of the volume, with the newest point first. */
   private Stream<String> buckets(String archive) {
     return Stream.ofNullable(evidence.heard().get(archive))
         .flatMap(all -> all.buckets().stream())
         .filter(bucket -> bucket.mayHave(volume()))
-        .sorted(Comparator.comparing(bucket -> bucket.check().isEmpty()))
+        .sorted(
+            Comparator.comparing(
+                    (BucketFacts bucket) -> bucket.newest(volume()).orElse(Instant.MIN))
+                .reversed())
         .map(BucketFacts::name);
   }
 

@@ -29,7 +29,7 @@ public final class ArchiveChoice {
       throw new RefusedException(
           e.refusal()
               .next(
-                  "%s; if it is a bucket, first fetch the point: backstay replicate %s --archive %s --to %s"
+                  "%s; if it is a bucket, first fetch the point: backstay replicate %s --archive %s --to %s --gid GID"
                       .formatted(e.refusal().next(), record.volume(), name, record.primary())));
     }
     if (record.copies().contains(name)) return archive;

@@ -224,7 +224,7 @@ public final class BucketCommands {
   @Command(
       name = "remove",
       description =
-          "Stop using a bucket. Nothing in it is deleted, and it can still be restored from or added again. Its locks are no longer extended.",
+          "Stop using a bucket, and end the uploads to it. Nothing in it is deleted, and it can still be restored from or added again. Its locks are no longer extended.",
       footer = "  backstay bucket remove cloud")
   static final class Remove extends Change {
     @Override
@@ -233,7 +233,7 @@ public final class BucketCommands {
       print(
           new Removed(name),
           _ ->
-              "%s was removed, and its content is unchanged; also remove the schedules that name it"
+              "%s was removed, and nothing in it was deleted; also remove the schedules that name it"
                   .formatted(name));
       return exit(missed);
     }

@@ -3,6 +3,8 @@ package io.backstay.cli.command;
 import io.backstay.cli.terminal.LocalTime;
 import io.backstay.host.bucket.LoneBucket;
 import io.backstay.model.BucketAddress;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.time.Instant;
@@ -24,6 +26,13 @@ public final class LoneBucketOptions {
   /** Asks for the credentials and the passphrase, and opens the recovery kit in the bucket. */
   public LoneBucket open(Shell shell, String url, PassphraseOption passphrase)
       throws IOException, RefusedException {
+    if (!StoreOptions.isAddress(url))
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.NOT_FOUND,
+                  "'%s' is neither an s3:// address nor a directory".formatted(url))
+              .next(
+                  "mount the directory's disk. If this is a bucket's name, 'backstay bucket status' shows its address"));
     BucketAddress address = store.address(url);
     Optional<Instant> limit =
         Optional.ofNullable(before)

@@ -7,6 +7,8 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.connection.Failure;
 import io.backstay.client.recovery.RecoveryClient;
+import io.backstay.client.status.BucketClient;
+import io.backstay.client.status.BucketStatus;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Step;
@@ -80,6 +82,8 @@ public final class RecoverCommand extends ShellCommand {
     List<String> repaired = new ArrayList<>(repairs.repair(found));
     // A replaced archive may have to fetch points, so it needs its buckets before anything else.
     if (shell.localGroup().shareBuckets() || !repaired.isEmpty()) found = afterRepair(found);
+    if (found.problems().stream().anyMatch(one -> !copies(one).isEmpty()) && checkNewBuckets())
+      found = shell.localGroup().diagnose(volume);
     List<String> sent = repairs.sendAgain(found);
     repaired.addAll(sent);
     if (!sent.isEmpty()) found = afterSending();
@@ -101,6 +105,32 @@ public final class RecoverCommand extends ShellCommand {
     if (problems.isEmpty())
       print(RecoveryClient.ServersRepaired.by(repaired), _ -> text(repaired, isDone));
     return isDone ? 0 : Failure.EXIT_FINDINGS;
+  }
+
+  /**
+   * A recovery fetches from the bucket that has the newest point. A new archive knows which one
+   * that is only after it has checked them all.
+   *
+   * @return whether any bucket was checked
+   */
+  private boolean checkNewBuckets() throws RefusedException, IOException, InterruptedException {
+    BucketClient client = shell.client().buckets();
+    List<BucketStatus> all = client.status(Optional.empty()).value();
+    List<BucketStatus> unchecked = all.stream().filter(one -> one.checked().isEmpty()).toList();
+    if (all.size() < 2 || unchecked.isEmpty()) return false;
+    for (BucketStatus bucket : unchecked) {
+      shell.note("looking for points in " + bucket.name());
+      for (String why : client.check(bucket.name(), false).value().getFirst().trouble())
+        shell.note("any newer points in %s cannot be used: %s".formatted(bucket.name(), why));
+    }
+    return true;
+  }
+
+  private static List<Replicate.Input> copies(Problem problem) {
+    List<Replicate.Input> copies = new ArrayList<>();
+    for (Step step : problem.remedy().steps())
+      if (step instanceof Step.Run(Replicate.Input copy)) copies.add(copy);
+    return copies;
   }
 
   /** The worker takes up to a minute to notice that a run was ended. */
@@ -194,8 +224,7 @@ public final class RecoverCommand extends ShellCommand {
 
   /** One volume's missing point must not stop the recovery of the others. */
   private void noteDownload(Problem problem) throws IOException, InterruptedException {
-    for (Step step : problem.remedy().steps()) {
-      if (!(step instanceof Step.Run(Replicate.Input copy))) continue;
+    for (Replicate.Input copy : copies(problem)) {
       try {
         new DownloadNote(shell).before(copy.volume(), copy.archive(), copy.which());
       } catch (RefusedException e) {

@@ -216,6 +216,9 @@ class BucketTest {
   @Test
   @Order(3)
   void onlyTheChangedBlocksAreUploadedAfterAHashBackupOrAFullBackup() throws IOException {
+    // This bucket gets no later point, so the recovery at the end must not choose it.
+    group.addDirectoryBucket("attic", directory);
+    upload("vol0", "attic");
     for (String kind : List.of("hash", "full")) {
       for (int i = 0; i < 100; i++) write(random.nextInt(25_000) * 4096L, noise(4096));
       write(random.nextInt(30) * (long) MIB, new byte[3 * MIB]);
@@ -310,11 +313,25 @@ class BucketTest {
     assertLoneRestore(usb.toString(), Collections.max(points.keySet()));
     assertThat(group.succeed("retain", "vol0", "--archive", "usb").required("removed").asInt())
         .isPositive();
+    assertRemovalEndsAnUpload();
     Files.move(usb, directory.resolve("unplugged"));
     assertRefused(
         group.backstay("replicate", "vol0", "--to", "usb"), "not-found", "does not exist");
     group.backstay("bucket", "remove", "usb").fitting("bucket-remove");
     assertLoneRestore(directory.resolve("unplugged").toString(), Collections.max(points.keySet()));
+  }
+
+  private void assertRemovalEndsAnUpload() throws IOException {
+    group.addDirectoryBucket("slow", directory);
+    group.succeed("replicate", "vol0", "--to", "slow", "--rate-limit", "64KiB/s", "--detach");
+    LiveGroup.await(
+        "the upload",
+        () -> !group.succeed("bucket", "status", "slow").findValue("volumes").isEmpty());
+    group.succeed("bucket", "remove", "slow");
+    assertRefused(
+        group.backstay("run", "wait", "replicate/vol0/slow"),
+        "unknown-server",
+        "does not use a bucket");
   }
 
   @Test
@@ -414,10 +431,11 @@ class BucketTest {
     withStore("kit", "restore", address.url(), "--before", attack.toString()).fitting("kit");
     group.up("--replace", "c0,s0,p0,a0");
     LiveGroup.Ran recovery = group.start("recover", "run", "--yes").await();
-    assertThat(recovery.err()).contains("is a download of");
+    assertThat(recovery.err()).containsPattern("is a download of .* from cloud");
     assertThat(Files.mismatch(source, points.get(Collections.max(points.keySet()))))
         .as(recovery.toString())
         .isEqualTo(-1);
+    group.succeed("bucket", "remove", "attic");
     assertThat(findings()).containsExactlyInAnyOrder("bucket-read-only", "bucket-tampered");
 
     group.succeed("replicate", "vol0", "--archive", "cloud", "--to", "a0", "--gid", "0");

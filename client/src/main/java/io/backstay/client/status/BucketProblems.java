@@ -170,7 +170,7 @@ record BucketProblems(String bucket, SortedMap<String, BucketFacts> byArchive, I
                     new Replicate.Input(
                         record.volume(), bucket, record.unlessPrimary(archive), null, null)))
             : Remedy.byHand(
-                "find out what removes or changes objects in the bucket. Newer points are intact. The finding ends when the damaged points expire");
+                "find out what removes or changes objects in the bucket. No damage is known in newer points. The finding ends when the damaged points expire");
     return new Problem(
         Problem.Kind.BUCKET_DAMAGED,
         Problem.Subject.volumeAt(record.volume(), bucket),

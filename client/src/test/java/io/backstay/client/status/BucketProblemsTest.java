@@ -71,7 +71,7 @@ class BucketProblemsTest {
                 check,
                 usage,
                 List.of(copies),
-                List.of())));
+                Map.of())));
   }
 
   private static List<Problem> problems(BucketFacts.Check check, BucketFacts.Copy... copies) {

@@ -4,6 +4,7 @@ import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.ObjectStore;
+import io.backstay.bucket.PatientStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointDownload;
 import io.backstay.bucket.PointIndex;
@@ -72,7 +73,7 @@ public final class LoneBucket implements Closeable {
    */
   public static LoneBucket open(Access access, char[] passphrase, Time time)
       throws RefusedException, IOException {
-    ObjectStore store = ObjectStore.at(access.address, access.credentials);
+    ObjectStore store = new PatientStore(ObjectStore.at(access.address, access.credentials), time);
     try {
       return new LoneBucket(access, store, passphrase, time);
     } catch (RefusedException | IOException | RuntimeException e) {

@@ -48,7 +48,7 @@ final class AttachedBucket {
       String identity,
       Instant acknowledged,
       Optional<BucketFacts.Check> check,
-      List<String> volumes,
+      Map<String, Instant> volumes,
       BucketFacts.Usage usage) {}
 
   /** The connection that belongs to one version of the settings. */
@@ -75,7 +75,7 @@ final class AttachedBucket {
     this.notes =
         earlier.orElse(
             new Notes(
-                link.bucket.newId(), Instant.EPOCH, Optional.empty(), List.of(), meter.usage()));
+                link.bucket.newId(), Instant.EPOCH, Optional.empty(), Map.of(), meter.usage()));
     if (earlier.isEmpty()) files.write(NOTES, notes);
     for (String name : files.names(SERIES))
       Series.in(files.child(name), time).ifPresent(one -> series.put(one.name().id(), one));
@@ -214,7 +214,7 @@ final class AttachedBucket {
     return notes.check;
   }
 
-  List<String> volumes() {
+  Map<String, Instant> volumes() {
     return notes.volumes;
   }
 
@@ -230,7 +230,7 @@ final class AttachedBucket {
     change(old -> new Notes(old.identity, now, old.check, old.volumes, meter.usage()));
   }
 
-  void checked(BucketFacts.Check check, List<String> volumes) throws IOException {
+  void checked(BucketFacts.Check check, Map<String, Instant> volumes) throws IOException {
     change(old ->
         new Notes(old.identity, old.acknowledged, Optional.of(check), volumes, meter.usage()));
   }

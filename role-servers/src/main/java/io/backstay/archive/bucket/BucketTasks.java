@@ -111,7 +111,7 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
       operation.step("connecting to " + work.bucket(), 0);
       ObjectLocks locks = bucket.beginWriting();
       bucket.updateGroupCopies(locks);
-      Transfer transfer = new Recovering(operation, series);
+      Transfer transfer = new Uploading(operation, series, buckets, work.bucket());
       SeriesUpload.Steps steps =
           (record, offset) -> {
             operation.checkpoint();
@@ -150,8 +150,13 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
     }
   }
 
-  /** Ends the report of a failed attempt as soon as the next attempt has stored a piece. */
-  private record Recovering(RunningOperation operation, Series series) implements Transfer {
+  /**
+   * Ends the report of a failed attempt as soon as the next attempt has stored a piece, and ends
+   * the upload if its bucket is removed.
+   */
+  private record Uploading(
+      RunningOperation operation, Series series, Buckets buckets, String bucket)
+      implements Transfer {
     @Override
     public void moved(long upTo, long bytes) {
       if (bytes > 0) series.trouble = Optional.empty();
@@ -166,6 +171,7 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
     @Override
     public void checkpoint() throws RefusedException {
       operation.checkpoint();
+      buckets.watchOf(bucket);
     }
   }
 

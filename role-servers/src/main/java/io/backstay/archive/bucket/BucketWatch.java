@@ -8,6 +8,7 @@ import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointIndex;
+import io.backstay.bucket.PointRecord;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.Names;
 import io.backstay.model.PointBuilder;
@@ -24,10 +25,12 @@ import io.backstay.wire.CatalogView;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -150,11 +153,11 @@ final class BucketWatch {
     if (attached.isWritable()) maintain();
     Totals totals = new Totals(attached.groupCopies().prefixes());
     attached.bucket().store().list("", totals);
-    List<String> volumes =
-        catalog.volumes().keySet().stream()
-            .filter(name -> totals.volumes.contains(attached.bucket().key().pseudonym(name)))
-            .sorted()
-            .toList();
+    Map<String, Instant> volumes = new TreeMap<>();
+    for (String volume : catalog.volumes().keySet()) {
+      ObjectStore.Entry last = totals.lastRecords.get(attached.bucket().key().pseudonym(volume));
+      if (last != null) volumes.put(volume, timeOfPoint(last));
+    }
     var rules = attached.bucket().store().harmfulRules();
     attached.checked(
         new BucketFacts.Check(
@@ -166,6 +169,14 @@ final class BucketWatch {
             totals.cold,
             rules),
         volumes);
+  }
+
+  /** A damaged record counts as very old, so that a recovery prefers any other bucket. */
+  private Instant timeOfPoint(ObjectStore.Entry record) throws IOException {
+    return BucketException.unlessDamaged(
+            () -> attached.bucket().read(record.object(), PointRecord.class))
+        .map(read -> read.point().time())
+        .orElse(Instant.EPOCH);
   }
 
   private void maintain() throws RefusedException, IOException, InterruptedException {
@@ -228,7 +239,10 @@ final class BucketWatch {
     private final List<String> groupPrefixes;
     private final Set<String> ownSeries =
         ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
-    private final Set<String> volumes = new HashSet<>();
+
+    /** By the volume's pseudonym. */
+    private final Map<String, ObjectStore.Entry> lastRecords = new HashMap<>();
+
     private Optional<ObjectStore.Entry> previous = Optional.empty();
     private long bytes;
     private long groupBytes;
@@ -250,7 +264,8 @@ final class BucketWatch {
       String[] parts = object.name().split("/");
       if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
       if (entry.kind() == ObjectStore.Kind.COLD) cold++;
-      PointIndex.volumeOf(entry).ifPresent(volumes::add);
+      PointIndex.volumeOf(entry)
+          .ifPresent(volume -> lastRecords.merge(volume, entry, Totals::later));
       Optional<ObjectStore.Entry> cover =
           entry.kind() == ObjectStore.Kind.DELETE_MARKER
               ? Optional.of(entry)
@@ -258,6 +273,10 @@ final class BucketWatch {
       if (cover.filter(one -> one.received().isAfter(attached.acknowledged())).isPresent())
         hidden++;
       if (entry.kind() != ObjectStore.Kind.DELETE_MARKER) previous = Optional.of(entry);
+    }
+
+    private static ObjectStore.Entry later(ObjectStore.Entry one, ObjectStore.Entry other) {
+      return one.received().isAfter(other.received()) ? one : other;
     }
 
     private static boolean overwrites(ObjectStore.Entry newer, ObjectStore.Entry older) {
@@ -276,6 +295,8 @@ final class BucketWatch {
 
     BucketSettings settings = attached.settings();
     List<BucketFacts.Copy> copies = ownSeries(which).map(this::facts).toList();
+    Map<String, Instant> volumes = new TreeMap<>(attached.volumes());
+    volumes.keySet().removeIf(which.negate());
     return new BucketFacts(
         settings.name(),
         settings.address().toString(),
@@ -287,7 +308,7 @@ final class BucketWatch {
         attached.lastCheck(),
         attached.usage(),
         copies,
-        attached.volumes().stream().filter(which).toList());
+        volumes);
   }
 
   private Stream<Series> ownSeries(Predicate<String> which) {
