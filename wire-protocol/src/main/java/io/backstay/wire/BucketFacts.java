@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * @param check the last successful check
  * @param copies one for each volume that the archive has uploaded, or was asked to
  * @param volumes all volumes of the group that had points in the bucket at the last check,
- *     whichever archive uploaded them, each with the time of the point that was uploaded last
+ *     whichever archive uploaded them, each with the time of its newest point or last upload
  */
 public record BucketFacts(
     String name,

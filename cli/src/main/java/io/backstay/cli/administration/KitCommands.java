@@ -186,6 +186,7 @@ public final class KitCommands {
         new LostCatalog(shell.layout(), GroupFile.read(shell.layout()))
             .beginAgain(shell.time().now());
       newest.key().write(shell.layout().directory());
+      shell.layout().make(); // A kit has no directory for the log of this command.
       List<String> removed =
           Stream.concat(since.servers().stream(), since.volumes().stream()).toList();
       // In other cases the group keeps its server list, so removed servers stay removed.

@@ -50,8 +50,6 @@ public record CommandLog(Layout layout, Path file) implements GivenCommands {
 
   @Override
   public void add(GivenCommand command) throws IOException {
-    // A group that was just restored from its kit has never been started.
-    Files.createDirectories(file.getParent());
     if (Files.exists(file) && Files.size(file) > BYTES_MAX)
       Files.move(file, older(file), StandardCopyOption.REPLACE_EXISTING);
     Files.writeString(

@@ -8,7 +8,6 @@ import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointIndex;
-import io.backstay.bucket.PointRecord;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.Names;
 import io.backstay.model.PointBuilder;
@@ -32,6 +31,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -154,9 +154,11 @@ final class BucketWatch {
     Totals totals = new Totals(attached.groupCopies().prefixes());
     attached.bucket().store().list("", totals);
     Map<String, Instant> volumes = new TreeMap<>();
-    for (String volume : catalog.volumes().keySet()) {
-      ObjectStore.Entry last = totals.lastRecords.get(attached.bucket().key().pseudonym(volume));
-      if (last != null) volumes.put(volume, timeOfPoint(last));
+    for (ProtectionRecord record : catalog.volumes().values()) {
+      Instant uploaded = totals.uploaded.get(attached.bucket().key().pseudonym(record.volume()));
+      if (uploaded == null) continue;
+      (mayBeFetched(record) ? newestPoint(record) : Optional.of(uploaded))
+          .ifPresent(newest -> volumes.put(record.volume(), newest));
     }
     var rules = attached.bucket().store().harmfulRules();
     attached.checked(
@@ -171,12 +173,20 @@ final class BucketWatch {
         volumes);
   }
 
-  /** A damaged record counts as very old, so that a recovery prefers any other bucket. */
-  private Instant timeOfPoint(ObjectStore.Entry record) throws IOException {
-    return BucketException.unlessDamaged(
-            () -> attached.bucket().read(record.object(), PointRecord.class))
-        .map(read -> read.point().time())
-        .orElse(Instant.EPOCH);
+  /**
+   * Whether a recovery may have to choose a bucket for the volume. Only then is it worth reading
+   * all its records; otherwise, the time of the last upload stands in for that of the newest point.
+   */
+  private boolean mayBeFetched(ProtectionRecord record) throws IOException {
+    return (!attached.isWritable() || record.copies().contains(at.parts().config().name()))
+        && at.points().of(at.store().get(record.volume())).newest().isEmpty();
+  }
+
+  private Optional<Instant> newestPoint(ProtectionRecord record)
+      throws RefusedException, IOException, InterruptedException {
+    return attached.points(record).reversed().stream()
+        .findFirst()
+        .map(newest -> newest.first().point().time());
   }
 
   private void maintain() throws RefusedException, IOException, InterruptedException {
@@ -240,8 +250,8 @@ final class BucketWatch {
     private final Set<String> ownSeries =
         ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
 
-    /** By the volume's pseudonym. */
-    private final Map<String, ObjectStore.Entry> lastRecords = new HashMap<>();
+    /** When each volume's last record arrived, by the volume's pseudonym. */
+    private final Map<String, Instant> uploaded = new HashMap<>();
 
     private Optional<ObjectStore.Entry> previous = Optional.empty();
     private long bytes;
@@ -265,7 +275,8 @@ final class BucketWatch {
       if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
       if (entry.kind() == ObjectStore.Kind.COLD) cold++;
       PointIndex.volumeOf(entry)
-          .ifPresent(volume -> lastRecords.merge(volume, entry, Totals::later));
+          .ifPresent(volume ->
+              uploaded.merge(volume, entry.received(), BinaryOperator.maxBy(Instant::compareTo)));
       Optional<ObjectStore.Entry> cover =
           entry.kind() == ObjectStore.Kind.DELETE_MARKER
               ? Optional.of(entry)
@@ -273,10 +284,6 @@ final class BucketWatch {
       if (cover.filter(one -> one.received().isAfter(attached.acknowledged())).isPresent())
         hidden++;
       if (entry.kind() != ObjectStore.Kind.DELETE_MARKER) previous = Optional.of(entry);
-    }
-
-    private static ObjectStore.Entry later(ObjectStore.Entry one, ObjectStore.Entry other) {
-      return one.received().isAfter(other.received()) ? one : other;
     }
 
     private static boolean overwrites(ObjectStore.Entry newer, ObjectStore.Entry older) {
