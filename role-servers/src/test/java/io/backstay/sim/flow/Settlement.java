@@ -134,8 +134,7 @@ final class Settlement {
     StoredRun snapshot = operators.snapshot(volume);
     // If no archive was following the log, protection has now been started. But writes that were
     // still in flight may have caused another overflow since.
-    while (snapshot.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
-        && refusal.code() == RefusalCode.NOT_PROTECTED) snapshot = operators.snapshot(volume);
+    while (isUnprotected(snapshot)) snapshot = operators.snapshot(volume);
     Cut cut = done(snapshot, WorkResult.SnapshotMade.class).cut();
     for (String archive : volume.record().archives()) {
       if (images(volume, archive, cut.session()).isEmpty())
@@ -188,7 +187,10 @@ final class Settlement {
   private void repairHole(FlowVolume volume, String archive, int session)
       throws IOException, InterruptedException {
     if (custody.mayBeLost(volume, session).isEmpty() && volume.isSteady(archive)) return;
-    Cut probe = done(operators.snapshot(volume), WorkResult.SnapshotMade.class).cut();
+    StoredRun snapshot = operators.snapshot(volume);
+    // Another overflow has ended the session, so its gaps no longer matter.
+    if (isUnprotected(snapshot)) return;
+    Cut probe = done(snapshot, WorkResult.SnapshotMade.class).cut();
     await(
         "%s of %s is restorable at %s, or the gap is reported"
             .formatted(probe, volume.name(), archive),
@@ -198,6 +200,11 @@ final class Settlement {
     if (missing.isEmpty()) return;
     group.say("%s says of %s: %s".formatted(archive, volume.name(), missing.get()));
     done(operators.backUp(volume, archive), WorkResult.BackedUp.class);
+  }
+
+  private static boolean isUnprotected(StoredRun snapshot) {
+    return snapshot.outcome().orElseThrow() instanceof SimulationResult.Refused(Refusal refusal)
+        && refusal.code() == RefusalCode.NOT_PROTECTED;
   }
 
   private boolean isListed(FlowVolume volume, String archive, Cut cut) throws InterruptedException {
