@@ -176,7 +176,10 @@ class AgedGroupTest {
     assertArchiveDidNotCrash();
   }
 
-  /** A bucket gets the snapshots, and one point a day. */
+  /**
+   * Uploads the volume to a directory bucket, which receives only the snapshots and one point a
+   * day. Then restores the given snapshots from the bucket alone, and compares every byte.
+   */
   private void assertUploaded(long... snapshots) throws IOException {
     Path passphrase = group.addDirectoryBucket("usb", directory);
     group.succeed("replicate", VOLUME, "--to", "usb");

@@ -39,7 +39,7 @@ public final class BucketException extends IOException implements Explained {
     return damaged(object, "has %d bytes instead of %d".formatted(foundBytes, object.bytes()));
   }
 
-  /** A request for one object. */
+  /** A read of one object, which may turn out to be missing or damaged. */
   public interface Request<T> {
     T send() throws IOException;
   }

@@ -164,7 +164,10 @@ final class DirectoryStore implements ObjectStore {
     throw BucketException.damaged(new ObjectRef(name, "", 0), "is not the name of an object");
   }
 
-  /** An unmounted disk leaves its mount point behind, but takes the bucket's marker with it. */
+  /**
+   * Fails if the directory is missing, or no longer has the marker file that was seen earlier. An
+   * unmounted disk leaves an empty mount point, and uploads to that would fill the wrong disk.
+   */
   private void requireRoot() throws IOException {
     if (!Files.isDirectory(root))
       throw new BucketException(

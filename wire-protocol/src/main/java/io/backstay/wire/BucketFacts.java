@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  * @param check the last successful check
  * @param copies one for each volume that the archive has uploaded, or was asked to
  * @param volumes all volumes of the group that had points in the bucket at the last check,
- *     whichever archive uploaded them, each with the time of its newest point or last upload
+ *     whichever archive uploaded them, each with the time of its newest point. For a volume that
+ *     needs no fetch, the time of its last upload stands in, which saves reading its records
  */
 public record BucketFacts(
     String name,

@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -82,8 +83,7 @@ public final class RecoverCommand extends ShellCommand {
     List<String> repaired = new ArrayList<>(repairs.repair(found));
     // A replaced archive may have to fetch points, so it needs its buckets before anything else.
     if (shell.localGroup().shareBuckets() || !repaired.isEmpty()) found = afterRepair(found);
-    if (found.problems().stream().anyMatch(one -> !copies(one).isEmpty()) && checkNewBuckets())
-      found = shell.localGroup().diagnose(volume);
+    if (checkBucketsBeforeFetch(found)) found = shell.localGroup().diagnose(volume);
     List<String> sent = repairs.sendAgain(found);
     repaired.addAll(sent);
     if (!sent.isEmpty()) found = afterSending();
@@ -113,11 +113,20 @@ public final class RecoverCommand extends ShellCommand {
    *
    * @return whether any bucket was checked
    */
-  private boolean checkNewBuckets() throws RefusedException, IOException, InterruptedException {
+  private boolean checkBucketsBeforeFetch(Diagnosis found)
+      throws RefusedException, IOException, InterruptedException {
+    List<String> sources =
+        found.problems().stream()
+            .flatMap(one -> copies(one).stream())
+            .map(Replicate.Input::archive)
+            .filter(Objects::nonNull)
+            .toList();
+    if (sources.isEmpty()) return false;
     BucketClient client = shell.client().buckets();
     List<BucketStatus> all = client.status(Optional.empty()).value();
     List<BucketStatus> unchecked = all.stream().filter(one -> one.checked().isEmpty()).toList();
-    if (all.size() < 2 || unchecked.isEmpty()) return false;
+    boolean isFetch = all.stream().map(BucketStatus::name).anyMatch(sources::contains);
+    if (!isFetch || all.size() < 2 || unchecked.isEmpty()) return false;
     for (BucketStatus bucket : unchecked) {
       shell.note("looking for points in " + bucket.name());
       for (String why : client.check(bucket.name(), false).value().getFirst().trouble())

@@ -145,14 +145,15 @@ public record BucketStatus(
 
   /** Such as "bucket cloud: 3 volumes, 1.2 GiB, locked for 30d". */
   public String line() {
-    // A recovered group has uploaded nothing yet, although its buckets are not empty.
+    // A recovered group has no uploads of its own to count, so show the size of the whole bucket.
     if (!writable)
-      return "bucket %s: %s, read-only"
+      return "bucket %s: %s, %s"
           .formatted(
               name,
               unknownBytes
                   .map(unknown -> Plan.bytes(neededBytes + expiredBytes + unknown))
-                  .orElse("not checked yet"));
+                  .orElse("not checked yet"),
+              protection());
     long count =
         volumes.stream().filter(one -> one.points() > 0).map(Volume::volume).distinct().count();
     return "bucket %s: %s, %s, %s"

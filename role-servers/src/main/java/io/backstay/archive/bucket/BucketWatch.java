@@ -250,7 +250,7 @@ final class BucketWatch {
     private final Set<String> ownSeries =
         ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
 
-    /** When each volume's last record arrived, by the volume's pseudonym. */
+    /** When the store received each volume's most recent point record, by volume pseudonym. */
     private final Map<String, Instant> uploaded = new HashMap<>();
 
     private Optional<ObjectStore.Entry> previous = Optional.empty();
