@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.host.group.Layout;
+import io.backstay.model.BucketAddress;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.Signed;
@@ -160,6 +161,7 @@ class StolenGatewayTest {
     if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
     if (type == Signed.class) return record;
+    if (type == BucketAddress.class) return BucketAddress.of("s3://attacker/loot");
     if (type == Bytes.class) return Bytes.of(new byte[16]);
     if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);
     if (type == Duration.class) return Duration.ofHours(1);

@@ -202,7 +202,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     }
   }
 
-  /** The diff between two points. Not thread-safe. */
+  /** The diff between two points. */
   public WrittenHistory.Sent diff(
       String volume, long version, List<String> archives, long from, long to) throws IOException {
     TreeMap<Integer, Long> writers = new TreeMap<>();
@@ -213,7 +213,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     Compression compression = Compression.DEFAULT;
     try (SortedDiffWriter writer =
         new SortedDiffWriter(
-            Channels.newChannel(wdiff)::write, session(to).uuid(), compression, PACK)) {
+            Channels.newChannel(wdiff)::write, session(to).uuid(), compression, PACK.get())) {
       int sectors = BLOCK_BYTES / 512;
       for (var one : writers.entrySet()) {
         ByteBuffer content = ByteBuffer.wrap(content(one.getValue(), one.getKey()));
@@ -242,7 +242,11 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     }
   }
 
-  private static final ByteBuffer PACK = ByteBuffer.allocateDirect(SortedDiffWriter.MEMORY_BYTES);
+  /**
+   * Reused for every diff. Each thread has its own, because tests generate histories in parallel.
+   */
+  private static final ThreadLocal<ByteBuffer> PACK =
+      ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(SortedDiffWriter.MEMORY_BYTES));
 
   private static void write(Directory directory, String name, byte[] content) throws IOException {
     try (AppendFile file = directory.append(name)) {
