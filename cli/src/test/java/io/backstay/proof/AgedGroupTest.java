@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -41,7 +42,7 @@ class AgedGroupTest {
   @AutoClose private LiveGroup group;
   private AgedVolume aged;
   private long archive;
-  private String heap = "96m";
+  private final Map<String, String> variables = new HashMap<>(Map.of("BACKSTAY_HEAP", "96m"));
 
   private void start(int points, long sizeBytes, String... options) throws Exception {
     group = launch(options);
@@ -79,7 +80,7 @@ class AgedGroupTest {
   }
 
   private LiveGroup launch(String... options) throws Exception {
-    return LiveGroup.launched(directory.resolve("group"), Map.of("BACKSTAY_HEAP", heap), options);
+    return LiveGroup.launched(directory.resolve("group"), variables, options);
   }
 
   /**
@@ -90,7 +91,7 @@ class AgedGroupTest {
   @Test
   @Slow
   void aLongChainIsRestoredInASmallHeap() throws Exception {
-    heap = "56m";
+    variables.put("BACKSTAY_HEAP", "56m");
     start(9000, 32 << 20);
     assertRestored(8500, "--at", aged.time(8500).plusSeconds(1).toString());
     assertThat(gids("--last", "20")).hasSize(20).contains(aged.lastGid());
@@ -144,8 +145,10 @@ class AgedGroupTest {
 
   @Test
   @Extra
-  @Timeout(value = 60, unit = TimeUnit.MINUTES)
+  @Timeout(value = 120, unit = TimeUnit.MINUTES) // with --all, it shares two cores with other tests
   void everyJobWorksWithAWeekOfPoints() throws Exception {
+    // Other tests turn off the optimising compiler, but these servers run long enough to need it.
+    variables.put("BACKSTAY_JAVA_OPTS", "");
     start(WEEK, 256 << 20, "--archives", "2");
     awaitProtected();
     assertThat(gids()).hasSizeBetween(WEEK + 1, WEEK + 3).isSorted();
