@@ -214,6 +214,8 @@ final class LoneCommands {
         PointIndex.Listing listing = bucket.points(Optional.of(volume));
         warn(listing);
         PointUploads uploads = choose(listing, which);
+        if (which.isNewest())
+          bucket.unrecordedUploadAfter(uploads.first(), listing).ifPresent(this::warnOfLaterUpload);
         Row row = Row.of(uploads.first());
         uploads.downloadAny(upload -> {
           shell.note(
@@ -244,6 +246,12 @@ final class LoneCommands {
                         Quantity.seconds(done.seconds)));
         return 0;
       }
+    }
+
+    private void warnOfLaterUpload(Instant received) {
+      shell.note(
+          "a later upload of %s, received at %s, cannot be restored: it did not finish, or its record was deleted"
+              .formatted(volume, Quantity.time(received)));
     }
 
     private void requireNew() throws RefusedException {

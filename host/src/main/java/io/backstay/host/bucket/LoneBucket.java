@@ -36,6 +36,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 
 /**
  * A bucket that is read without a group, with only its address, the credentials and the recovery
@@ -204,6 +206,36 @@ public final class LoneBucket implements Closeable {
             .thenComparing(one -> one.point().time())
             .thenComparing(StoredPoint::received));
     return new PointIndex.Listing(points, unusable);
+  }
+
+  /**
+   * Looks for a later upload of the point's volume that has data but no usable record. Either that
+   * upload did not finish, or its record was deleted; the bucket cannot tell which. This lists all
+   * of the volume's pieces.
+   *
+   * @param listing all {@link #points} of the volume
+   * @return when the store received the newest such data
+   */
+  public Optional<Instant> unrecordedUploadAfter(StoredPoint point, PointIndex.Listing listing)
+      throws IOException {
+    Set<String> recorded =
+        listing.points().stream()
+            .map(one -> one.record().series().pieces(one.record().id()))
+            .collect(Collectors.toSet());
+    AtomicReference<Instant> newest = new AtomicReference<>(Instant.MIN);
+    bucket
+        .store()
+        .list(
+            Bucket.PIECES + point.record().series().volume() + "/",
+            entry -> {
+              String name = entry.object().name();
+              if (entry.kind() != ObjectStore.Kind.DELETE_MARKER
+                  && isTrusted(entry)
+                  && entry.received().isAfter(newest.get())
+                  && !recorded.contains(name.substring(0, name.lastIndexOf('/') + 1)))
+                newest.set(entry.received());
+            });
+    return Optional.of(newest.get()).filter(time -> !time.isBefore(point.received()));
   }
 
   /**

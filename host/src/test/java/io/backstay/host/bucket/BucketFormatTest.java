@@ -4,14 +4,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.StoredPoint;
 import io.backstay.model.BucketAddress;
 import io.backstay.seam.Time;
 import io.backstay.transfer.Transfer;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,11 +29,18 @@ class BucketFormatTest {
 
   @TempDir Path directory;
 
+  private Path recorded() throws Exception {
+    return Path.of(getClass().getResource("/recorded-bucket").toURI());
+  }
+
   private LoneBucket open(char[] passphrase) throws Exception {
-    Path recorded = Path.of(getClass().getResource("/recorded-bucket").toURI());
+    return open(recorded(), passphrase);
+  }
+
+  private LoneBucket open(Path place, char[] passphrase) throws Exception {
     var access =
         new LoneBucket.Access(
-            BucketAddress.of(recorded.toString()), Optional.empty(), Optional.empty());
+            BucketAddress.of(place.toString()), Optional.empty(), Optional.empty());
     return LoneBucket.open(access, passphrase, Time.system());
   }
 
@@ -47,6 +59,33 @@ class BucketFormatTest {
       bucket.restore(points.getLast(), directory.resolve("1"), Transfer.UNHEARD, 0);
       assertThat(directory.resolve("1")).hasBinaryContent(expected.array());
       assertThat(bucket.kit().content().catalog().orElseThrow().records().protections()).hasSize(1);
+    }
+  }
+
+  @Test
+  void theLossOfTheNewestRecordIsNoticed() throws Exception {
+    Instant received = Instant.parse("2026-01-01T00:00:00Z");
+    Path copy = directory.resolve("bucket");
+    try (Stream<Path> files = Files.walk(recorded())) {
+      for (Path file : files.toList()) {
+        Path copied = Files.copy(file, copy.resolve(recorded().relativize(file)));
+        Files.setLastModifiedTime(copied, FileTime.from(received));
+      }
+    }
+    try (LoneBucket bucket = open(copy, PASSPHRASE)) {
+      PointIndex.Listing whole = bucket.points(Optional.empty());
+      StoredPoint first = whole.points().getFirst();
+      assertThat(bucket.unrecordedUploadAfter(first, whole)).isEmpty();
+
+      Files.delete(copy.resolve(whole.points().getLast().object().name()));
+      assertThat(bucket.unrecordedUploadAfter(first, bucket.points(Optional.empty())))
+          .contains(received);
+
+      // Data that is older than the point, such as the remains of an expired upload, is no loss.
+      Files.setLastModifiedTime(
+          copy.resolve(first.object().name()), FileTime.from(received.plusSeconds(1)));
+      PointIndex.Listing later = bucket.points(Optional.empty());
+      assertThat(bucket.unrecordedUploadAfter(later.points().getFirst(), later)).isEmpty();
     }
   }
 
