@@ -146,8 +146,8 @@ public final class RaftTransport implements RpcType {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
-      // An unfit node must not ask for votes. After stepping down, it times out before the other
-      // nodes do, so it would win every following election.
+      // A node that the others cannot reach, or whose clock is wrong, must not ask for votes. After
+      // stepping down, it times out before the others do, so it would win every following election.
       if (peers.isUnfitToLead())
         throw new IOException("an unreachable node, or one with a wrong clock, is no candidate");
       return RequestVoteReplyProto.parseFrom(
