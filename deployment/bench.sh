@@ -239,8 +239,17 @@ nbd() {
   done
 }
 
+# delays VOLUME: for each point that came from the log, the seconds from its cut until the archive committed the last of its files.
+delays() {
+  local diffs=$work/group/servers/a0/archive/volumes/$1/diffs gid time
+  bs point list "$1" | jq -r '.[] | "\(.gid) \(.time)"' | while read -r gid time; do
+    find "$diffs" -maxdepth 1 -name "*-$gid.*" -printf '%C@\n' | sort -n | tail -n 1 |
+      awk -v cut="$(date -d "$time" +%s.%N)" '{ print $1 - cut }'
+  done
+}
+
 continuous() {
-  local protected alone age oldest=0 i writes="--rw=randwrite --bsrange=4k-32k --iodepth=16"
+  local protected alone i writes="--rw=randwrite --bsrange=4k-32k --iodepth=16"
   bs up --storages 2 >/dev/null
   protected=$(add_logged protected --on s0)
   alone=$(add_logged alone --on s1)
@@ -248,12 +257,10 @@ continuous() {
   bs backup full protected >/dev/null
   say "50 MiB/s of random writes for $seconds_each s"
   # shellcheck disable=SC2086 # a list of words
-  client "$protected" $writes --rate=50m --time_based --runtime="$seconds_each" >/dev/null &
-  while kill -0 $! 2>/dev/null; do
-    age=$(bs volume show protected | jq '.volume.ageSeconds // 0 | floor')
-    oldest=$((age > oldest ? age : oldest))
-  done
-  echo "the newest restorable point was at most $oldest s old"
+  client "$protected" $writes --rate=50m --time_based --runtime="$seconds_each" >/dev/null
+  bs snapshot take protected >/dev/null # This waits for the points that are still on their way.
+  delays protected | sort -n | awk '{ s[NR] = $1 } END {
+    printf "delay until a new point is restorable: median %.2f s, longest %.2f s (%d points)\n", s[int((NR + 1) / 2)], s[NR], NR }'
   for ((i = 0; i < rounds; i++)); do
     for name in protected alone; do
       settle
