@@ -198,24 +198,23 @@ class FullDiskTest {
   void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
     LoggedSource source = full(4, 60);
     List<Long> before = gids();
-    String kept = "%d-%d".formatted(before.get(1), before.get(3));
+    // The storage's timer may add points, but only the contents of the snapshots are known.
+    List<Long> snapshots = source.history.keySet().stream().sorted().toList();
+    long first = snapshots.getFirst();
+    long oldest = snapshots.get(2);
     group.archive.service.answer(
-        TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", before.get(2), false));
+        TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
+    String kept = "%d-%d".formatted(first, oldest);
     OperationReport report =
-        run(
-            new Work.Merge(
-                before.get(1),
-                before.get(3),
-                Optional.of(TwinGroup.grant("merge", kept, "merge"))));
+        run(new Work.Merge(first, oldest, Optional.of(TwinGroup.grant("merge", kept, "merge"))));
     assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(RefusalCode.TOO_SMALL);
     assertThat(report.refusal().orElseThrow().next()).contains("backstay apply");
     assertThat(gids()).isEqualTo(before);
 
-    long oldest = before.get(3);
     done(
         new Work.Apply(
             oldest, Optional.of(TwinGroup.grant("apply", Long.toString(oldest), "apply"))));
-    assertThat(gids()).isEqualTo(before.subList(3, before.size()));
+    assertThat(gids()).isEqualTo(before.subList(before.indexOf(oldest), before.size()));
     assertThat(others().usableBytes()).isGreaterThan(MIB);
     others().delete("file");
     source.assertRestored(oldest);
