@@ -198,7 +198,8 @@ class FullDiskTest {
   void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
     LoggedSource source = full(4, 60);
     List<Long> before = gids();
-    // The storage's timer may add points, but only the contents of the snapshots are known.
+    // The storage server also creates restore points on a timer. This test knows the expected
+    // contents only for the snapshots that it took itself, so it chooses among those.
     List<Long> snapshots = source.history.keySet().stream().sorted().toList();
     long first = snapshots.getFirst();
     long oldest = snapshots.get(2);

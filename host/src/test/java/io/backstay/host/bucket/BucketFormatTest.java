@@ -81,7 +81,8 @@ class BucketFormatTest {
       assertThat(bucket.unrecordedUploadAfter(first, bucket.points(Optional.empty())))
           .contains(received);
 
-      // Data that is older than the point, such as the remains of an expired upload, is no loss.
+      // Data without a record is not reported if it is older than the point being restored.
+      // Retention leaves such data for a while, because it deletes an upload's record first.
       Files.setLastModifiedTime(
           copy.resolve(first.object().name()), FileTime.from(received.plusSeconds(1)));
       PointIndex.Listing later = bucket.points(Optional.empty());
