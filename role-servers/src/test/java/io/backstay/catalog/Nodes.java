@@ -33,12 +33,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 /**
- * Catalog nodes with real Ratis and real files. Their calls are method calls, which a test can cut.
+ * Catalog nodes with real Ratis and real files. They call each other in memory, over links that a
+ * test can cut.
  */
 final class Nodes implements AutoCloseable {
 
@@ -288,10 +291,17 @@ final class Nodes implements AutoCloseable {
       CatalogNode node = running.get(server.name());
       if (node == null || cuts.contains(List.of(name, server.name())))
         throw new UnreachableException(server.name() + " is cut off", null);
+      // As on a real network, interrupting the caller must not interrupt the receiver. Ratis
+      // interrupts the remaining vote requests once it has a majority, which would otherwise abort
+      // the receiver's write of its new term.
+      var answer = new FutureTask<>(() -> node.answer(new Peer("g", name, Role.CATALOG), command));
+      time.fork("answer " + name, answer);
       try {
-        return node.answer(new Peer("g", name, Role.CATALOG), command);
-      } catch (IOException e) {
-        throw new UnreachableException(e.getMessage(), e);
+        return answer.get();
+      } catch (ExecutionException e) {
+        if (e.getCause() instanceof RefusedException refused) throw refused;
+        if (e.getCause() instanceof IOException) throw new UnreachableException(e.getMessage(), e);
+        throw new AssertionError(e.getCause());
       }
     }
   }
