@@ -8,7 +8,6 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.model.Cut;
 import io.backstay.seam.Time;
 import io.backstay.twin.Extra;
-import io.backstay.twin.Slow;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
@@ -28,6 +27,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -89,7 +89,7 @@ class AgedGroupTest {
    * because on a slow host the automatic hash backup reads the same chain at the same time.
    */
   @Test
-  @Slow
+  @Extra
   void aLongChainIsRestoredInASmallHeap() throws Exception {
     variables.put("BACKSTAY_HEAP", "56m");
     start(9000, 32 << 20);
@@ -145,6 +145,10 @@ class AgedGroupTest {
 
   @Test
   @Extra
+  @DisabledIfSystemProperty(
+      named = "backstay.tests",
+      matches = "\\d+",
+      disabledReason = "takes up to an hour, which is too long for a share; run it with --all")
   @Timeout(value = 120, unit = TimeUnit.MINUTES) // with --all, it shares two cores with other tests
   void everyJobWorksWithAWeekOfPoints() throws Exception {
     // Other tests turn off the optimising compiler, but these servers run long enough to need it.
