@@ -6,6 +6,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.seam.Delays;
 import io.backstay.seam.Time;
 import io.backstay.wire.UnreachableException;
 import io.grpc.Status;
@@ -42,10 +43,14 @@ import java.util.function.Function;
 public final class TemporalSchedules {
   private static final int PAGE = 200;
 
-  /** Retry limit. Temporal handles only one request at a time for a new schedule. */
+  /**
+   * Temporal rejects requests for a schedule while it is working on that schedule, which can take
+   * many seconds on a loaded host. These limits allow it about half a minute.
+   */
   private static final int TRIES_MAX = 20;
 
-  private static final Duration AGAIN_AFTER = Duration.ofMillis(250);
+  private static final Duration RETRY_MIN = Duration.ofMillis(250);
+  private static final Duration RETRY_MAX = Duration.ofSeconds(2);
 
   private final WorkflowServiceStubs temporal;
   private final GroupNamespace namespace;
@@ -97,12 +102,16 @@ public final class TemporalSchedules {
                 Refusal.of(RefusalCode.BAD_INPUT, "Temporal rejected the schedule")
                     .attempted(attempted)
                     .found(found));
+        case RESOURCE_EXHAUSTED ->
+            throw new UnreachableException(
+                "%s: Temporal is running but overloaded (%s)".formatted(attempted, found), e);
         default -> throw new UnreachableException(attempted + ": " + found, e);
       }
     }
   }
 
   private <T> T answered(Function<WorkflowServiceBlockingStub, T> call) {
+    Duration delay = RETRY_MIN;
     for (int tries = 1; ; tries++) {
       try {
         return call.apply(temporal.blockingStub());
@@ -111,7 +120,8 @@ public final class TemporalSchedules {
         if (!isBusy || tries == TRIES_MAX) throw e;
       }
       try {
-        time.sleep(AGAIN_AFTER);
+        time.sleep(delay);
+        delay = Delays.longer(delay, RETRY_MAX);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw new StatusRuntimeException(Status.CANCELLED);
