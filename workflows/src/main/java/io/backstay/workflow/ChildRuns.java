@@ -129,10 +129,7 @@ final class ChildRuns<R> {
 
   private void settle(String volume, Throwable cause) {
     // Not a failure: a schedule may still replicate to an archive that is now the primary.
-    boolean isDone =
-        RefusalFailure.isOf(cause, RefusalCode.LOG_UNBROKEN)
-            || RefusalFailure.isOf(cause, RefusalCode.ALREADY_EXISTS);
-    if (isDone) nothingToDo.add(volume);
+    if (RefusalFailure.isOf(cause, RefusalCode.ALREADY_EXISTS)) nothingToDo.add(volume);
     else fail(volume, reason(cause));
     if (RefusalFailure.isOf(cause, RefusalCode.ALREADY_RUNNING)
         && RefusalFailure.holder((ApplicationFailure) cause).isEmpty()) busy.add(volume);

@@ -3,12 +3,10 @@ package io.backstay.workflow;
 import io.backstay.activity.RefusalFailure;
 import io.backstay.model.OperationKind;
 import io.backstay.model.ProtectionRecord;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.DrainPlan;
-import io.temporal.failure.TemporalFailure;
 import io.temporal.workflow.Workflow;
 import java.time.Duration;
 import java.util.List;
@@ -25,12 +23,7 @@ final class DrainSteps {
   static void run(RunSteps steps, DrainPlan plan, DrainVolume.Input input) {
     RunInput<?> run = run(plan, input);
     String id = input.workflowId() + "/" + run.kindOfRun().word();
-    try {
-      ChildRun.run(steps.notes(), id, run, Object.class);
-    } catch (TemporalFailure e) {
-      // The data that seemed to be missing was still on the proxies.
-      if (!RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
-    }
+    ChildRun.run(steps.notes(), id, run, Object.class);
     steps.notes().did(plan.words());
   }
 

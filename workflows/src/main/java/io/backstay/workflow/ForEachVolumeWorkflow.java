@@ -51,7 +51,8 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
       "the virtual machine was stopped or started during the backup, so its disks were"
           + " captured at different times. Next: repeat the backup";
 
-  private final ChildRuns<Object> runs = new ChildRuns<>(steps.notes(), Object.class, _ -> true);
+  private final ChildRuns<Object> runs =
+      new ChildRuns<>(steps.notes(), Object.class, result -> !foundNoGap(result));
   private final List<Promise<Void>> children = new ArrayList<>();
   private final List<String> skipped = new ArrayList<>();
   private Input input;
@@ -190,6 +191,11 @@ public final class ForEachVolumeWorkflow extends StepwiseRun implements ForEachV
       runs.failed().remove(each.volume());
       skipped.add(each.volume());
     }
+  }
+
+  /** Whether this is the result of a hash backup that had nothing to do. */
+  private static boolean foundNoGap(Object result) {
+    return result instanceof Map<?, ?> fields && Boolean.TRUE.equals(fields.get("noGap"));
   }
 
   private Map<String, Instant> times(Turn turn) {

@@ -1,8 +1,11 @@
 package io.backstay.workflow;
 
+import io.backstay.activity.RefusalFailure;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.WorkResult;
+import io.temporal.failure.ApplicationFailure;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
@@ -37,15 +40,30 @@ public interface HashBackup extends Run {
   }
 
   /**
-   * @param time the moment that the point represents
+   * @param gid null with {@code noGap}
+   * @param time the moment that the point represents; null with {@code noGap}
    * @param bytesCompared size of the volume, or less if some ranges are known to be unchanged
    * @param bytesSent payload bytes on the wire, including those that were sent twice
+   * @param noGap true if another run started this one, and the volume's log had no gap to close;
+   *     otherwise null
    */
   record Result(
-      String volume, long gid, Instant time, long bytesCompared, long bytesSent, double seconds) {
+      String volume,
+      Long gid,
+      Instant time,
+      long bytesCompared,
+      long bytesSent,
+      double seconds,
+      Boolean noGap) {
     static Result of(String volume, WorkResult.BackedUp done) {
       return new Result(
-          volume, done.gid(), done.time(), done.bytesRead(), done.bytesSent(), done.seconds());
+          volume,
+          done.gid(),
+          done.time(),
+          done.bytesRead(),
+          done.bytesSent(),
+          done.seconds(),
+          null);
     }
   }
 
@@ -60,8 +78,17 @@ public interface HashBackup extends Run {
 
     @Override
     public Result run(Input input) {
-      var sent = backUp(input, choices -> choices.hashBackup(input));
-      return Result.of(sent.plan().volume(), sent.done());
+      try {
+        var sent = backUp(input, choices -> choices.hashBackup(input));
+        return Result.of(sent.plan().volume(), sent.done());
+      } catch (ApplicationFailure e) {
+        // An operator who asks for a backup is told why there is none. A schedule or a recovery
+        // only needs the volume to be protected, so for them this is not a failure.
+        boolean isStep = io.temporal.workflow.Workflow.getInfo().getParentWorkflowId().isPresent();
+        if (!isStep || !RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) throw e;
+        steps.notes().over();
+        return new Result(input.volume(), null, null, 0, 0, 0, true);
+      }
     }
   }
 }

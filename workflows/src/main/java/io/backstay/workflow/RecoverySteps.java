@@ -93,9 +93,7 @@ final class RecoverySteps {
         heal(plan, e);
         return false;
       }
-      // Another run has just closed the gap, for example the backup that follows an in-place
-      // restore.
-      if (RefusalFailure.isOf(e, RefusalCode.LOG_UNBROKEN)) return true;
+
       // Another run is repairing the volume.
       if (!RefusalFailure.isOf(e, RefusalCode.ALREADY_RUNNING)) throw e;
       await(plan);

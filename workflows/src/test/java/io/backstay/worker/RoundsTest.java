@@ -3,12 +3,17 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.VolumeKind;
+import io.backstay.model.Work;
 import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.HashBackup;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -38,6 +43,27 @@ class RoundsTest {
 
   private int points(String volume) {
     return group.servers.points(volume).size();
+  }
+
+  @Test
+  void aVolumeWhoseLogHasNoGapLeavesNoFailedRun() throws Exception {
+    group.servers.protectLogged("log0", 4);
+    group.servers.refuse(
+        (_, command) ->
+            command instanceof Command.Start start && start.work() instanceof Work.Backup,
+        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
+    var backup = new HashBackup.Input("log0", null, null);
+
+    ForEachVolume.Result round =
+        result(group.begin(new ForEachVolume.Input("log0", "HashBackup", Map.of())));
+
+    assertThat(round.nothingToDo()).containsExactly("log0");
+    assertThat(round.done()).isEmpty();
+    assertThat(group.runs.describe(backup.workflowId()).outcome())
+        .containsInstanceOf(Outcome.Completed.class);
+    assertThat(group.refused(backup).code())
+        .as("a backup that an operator starts")
+        .isEqualTo(RefusalCode.LOG_UNBROKEN);
   }
 
   @Test
