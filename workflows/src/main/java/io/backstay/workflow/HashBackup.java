@@ -9,6 +9,7 @@ import io.temporal.failure.ApplicationFailure;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares a volume with the newest point of an archive and sends only the differences. For a plain
@@ -40,21 +41,21 @@ public interface HashBackup extends Run {
   }
 
   /**
-   * @param gid null with {@code noGap}
-   * @param time the moment that the point represents; null with {@code noGap}
+   * @param gid the new point; null if none was made
+   * @param time the moment that the point represents; null if none was made
    * @param bytesCompared size of the volume, or less if some ranges are known to be unchanged
    * @param bytesSent payload bytes on the wire, including those that were sent twice
-   * @param noGap true if another run started this one, and the volume's log had no gap to close;
-   *     otherwise null
+   * @param noGap whether no point was made, because the log had no gap. Only a backup that another
+   *     run has started ends in this way
    */
   record Result(
       String volume,
       Long gid,
-      Instant time,
+      @Nullable Instant time,
       long bytesCompared,
       long bytesSent,
       double seconds,
-      Boolean noGap) {
+      boolean noGap) {
     static Result of(String volume, WorkResult.BackedUp done) {
       return new Result(
           volume,
@@ -63,7 +64,7 @@ public interface HashBackup extends Run {
           done.bytesRead(),
           done.bytesSent(),
           done.seconds(),
-          null);
+          false);
     }
   }
 

@@ -106,7 +106,7 @@ public final class ResultTexts {
                       bytes(r.bytesSent()),
                       r.bytesResent() == 0 ? "" : bytes(r.bytesResent()) + " of it resent, ",
                       seconds(r.seconds()));
-          case HashBackup.Result r when r.noGap() != null ->
+          case HashBackup.Result r when r.noGap() ->
               "%s: no backup was needed, because its log has no gap".formatted(r.volume());
           case HashBackup.Result r ->
               "%s: gid %d is restorable; it contains the volume as of %s (%s compared, %s sent, %s)"
