@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.function.Executable;
 
 /**
  * A group of real processes in a test's directory. If a command fails unexpectedly, the test fails
@@ -261,6 +262,17 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     group().kill();
+  }
+
+  /** Suspends the supervisor during these steps, so that a killed process stays down. */
+  public void withoutRestarts(Executable steps) throws Throwable {
+    long supervisor = pid("supervisor");
+    signal("STOP", supervisor);
+    try {
+      steps.execute();
+    } finally {
+      signal("CONT", supervisor);
+    }
   }
 
   /** Like {@link #kill}, but waits until the replacement process is running. */

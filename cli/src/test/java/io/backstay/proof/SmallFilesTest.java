@@ -9,6 +9,7 @@ import io.backstay.twin.Extra;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -42,10 +43,6 @@ class SmallFilesTest {
     return group.directory().resolve(name);
   }
 
-  private void kill(String process) throws IOException, InterruptedException {
-    group.kill(process);
-  }
-
   private void recovered(String what) throws IOException, InterruptedException {
     JsonNode done = group.succeed("recover", "run", "--yes");
     System.out.println(what + ": " + done.path("steps"));
@@ -59,7 +56,7 @@ class SmallFilesTest {
         List.of(
             "servers/a0/identity", "configs/a0.json", "certs/a0.key", "servers/a0/catalog-copy")) {
       Files.write(at(name), new byte[0]);
-      kill("a0");
+      group.kill("a0");
       recovered(name);
     }
     for (String name : List.of("group.json", "operator/operator.key", "ca/ca.crt")) {
@@ -70,24 +67,27 @@ class SmallFilesTest {
 
   @Test
   void aCatalogWithoutSnapshotsStartsFromAnotherServersCopy() throws Exception {
-    kill("c0"); // The next log has no entries.
+    group.kill("c0"); // The next log has no entries.
     group.succeed("up");
     try (Stream<Path> files = Files.list(at("servers/c0/catalog"))) {
       for (Path file : files.filter(one -> one.toString().contains("snapshot")).toList())
         Files.delete(file);
     }
-    kill("c0");
+    group.kill("c0");
     recovered("snapshots of the catalog");
   }
 
   @Test
-  void aDamagedTemporalDatabaseIsReplaced() throws Exception {
+  void aDamagedTemporalDatabaseIsReplaced() throws Throwable {
     Path database = at("temporal/state.db");
     byte[] content = Files.readAllBytes(database);
-    kill("temporal");
-    Files.deleteIfExists(at("temporal/state.db-wal"));
-    java.util.Arrays.fill(content, 0, 65536, (byte) 7);
-    Files.write(database, content);
+    Arrays.fill(content, 0, 65536, (byte) 7);
+    group.withoutRestarts(() -> {
+      group.kill("temporal");
+      // A kill during a transaction leaves a journal, from which SQLite would restore some pages.
+      Files.deleteIfExists(at("temporal/state.db-journal"));
+      Files.write(database, content);
+    });
     recovered("database of Temporal");
     assertThat(at("temporal/damaged-0.db")).hasBinaryContent(content);
     group.succeed("verify", "vol0");

@@ -25,7 +25,7 @@ class WithoutTemporalTest {
       Transfers.awaitBackedUp(group, "vol0", 1);
 
       LiveGroup.signal("STOP", group.pid("temporal"));
-      for (String suffix : List.of("", "-wal", "-shm"))
+      for (String suffix : List.of("", "-journal"))
         Files.deleteIfExists(Path.of(group.layout().temporalState() + suffix));
       group.kill("temporal");
       LiveGroup.Ran answer = backup.await();

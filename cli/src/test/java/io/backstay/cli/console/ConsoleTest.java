@@ -48,7 +48,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.Keys;
 
@@ -631,7 +630,7 @@ class ConsoleTest {
       for (String path : List.of("/folder/large.bin", "/folder"))
         downloads.put(console + " " + path, beginDownload(console, path));
 
-    withoutRestarts(() -> {
+    group.withoutRestarts(() -> {
       group.kill("a0");
       downloads.forEach(ConsoleTest::assertBreaks);
       browser.await("no green", () -> !browser.has(GREEN + ", #rows .state.ok"));
@@ -652,7 +651,7 @@ class ConsoleTest {
     browser.script("window.notReloaded = true");
     InputStream download = beginDownload(nginx.numericUrl(), "/folder");
 
-    withoutRestarts(() -> {
+    group.withoutRestarts(() -> {
       group.kill("g0");
       assertBreaks("through g0", download);
       browser.awaitText("#content", "g0"); // Only the other gateway can have told the page.
@@ -669,16 +668,6 @@ class ConsoleTest {
     browser.await(GREEN);
     assertThat(browser.script("return window.notReloaded")).isEqualTo(true);
     allowFailedRequests();
-  }
-
-  private void withoutRestarts(Executable steps) throws Throwable {
-    long supervisor = group.pid("supervisor");
-    LiveGroup.signal("STOP", supervisor);
-    try {
-      steps.execute();
-    } finally {
-      LiveGroup.signal("CONT", supervisor);
-    }
   }
 
   /** Reads only the first bytes. */
