@@ -9,40 +9,83 @@ import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.Setup;
+import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class TemporalDatabaseTest {
+  @TempDir private Path directory;
+  private Layout layout;
+  private GroupFile group;
+
+  @BeforeEach
+  void createGroup() throws Exception {
+    layout = new Layout(directory.resolve("group"));
+    try (Setup setup = new Setup(layout, Time.system())) {
+      group = setup.make(GroupOptions.DEFAULT);
+    }
+  }
+
+  private TemporalDatabase database(String binary, Time time) {
+    Launch launch = new Launch(List.of(), Map.of(), Optional.empty());
+    ServerUser user = new ServerUser(layout, group, Set.of());
+    return new TemporalDatabase(layout, launch, user, group.temporal(), binary, time);
+  }
+
   /**
    * The server is tested on a copy of the database. On a full disk, the copy would be incomplete.
    */
   @Test
-  void aDatabaseThatCannotBeCopiedIsNotReplaced(@TempDir Path directory) throws Exception {
-    Layout layout = new Layout(directory.resolve("group"));
-    GroupFile group;
-    try (Setup setup = new Setup(layout, Time.system())) {
-      group = setup.make(GroupOptions.DEFAULT);
-    }
+  void aDatabaseThatCannotBeCopiedIsNotReplaced() throws Exception {
     Files.createDirectory(layout.temporalState()); // 'cp' refuses a directory
-    TemporalDatabase database =
-        new TemporalDatabase(
-            layout,
-            new Launch(List.of(), Map.of(), Optional.empty()),
-            new ServerUser(layout, group, Set.of()),
-            group.temporal(),
-            "false",
-            Time.system());
-    assertThatThrownBy(database::replaceIfDamaged)
+    assertThatThrownBy(database("false", Time.system())::replaceIfDamaged)
         .isInstanceOf(IOException.class)
         .hasMessageContaining("could not be copied");
     assertThat(layout.temporalState()).exists();
+  }
+
+  @Test
+  void aDatabaseIsKeptIfAnotherFaultIsRepairedDuringTheTrials() throws Exception {
+    Path failed = directory.resolve("failed");
+    Path running = directory.resolve("running");
+    Path failsOnce = directory.resolve("server");
+    Files.writeString(
+        failsOnce,
+        """
+        #!/bin/sh
+        if mkdir '%s'; then exit 1; fi
+        touch '%s'
+        exec sleep 600
+        """
+            .formatted(failed, running));
+    Files.setPosixFilePermissions(failsOnce, PosixFilePermissions.fromString("rwx------"));
+    // The script never answers, so its trial ends only when the time is up.
+    Time impatient =
+        new OtherTime(Time.system()) {
+          private Duration skipped = Duration.ZERO;
+
+          @Override
+          public synchronized long nanos() {
+            if (Files.exists(running)) skipped = skipped.plusMinutes(1);
+            return time.nanos() + skipped.toNanos();
+          }
+        };
+    Files.writeString(layout.temporalState(), "runs");
+
+    database(failsOnce.toString(), impatient).replaceIfDamaged();
+
+    assertThat(running).exists();
+    assertThat(layout.temporalState()).hasContent("runs");
   }
 }

@@ -50,6 +50,8 @@ record TemporalDatabase(
     Path state = layout.temporalState();
     if (!Files.exists(state)) return;
     if (starts(Optional.of(state)) || !starts(Optional.empty())) return;
+    // The real cause, such as a damaged certificate, may have been repaired between the two trials.
+    if (starts(Optional.of(state))) return;
     Path aside = aside(state);
     setAside(state, aside);
     LOG.error(
