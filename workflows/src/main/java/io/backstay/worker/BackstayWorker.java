@@ -238,7 +238,7 @@ public final class BackstayWorker implements AutoCloseable {
             settings.taskQueue());
         return;
       } catch (RefusedException | RuntimeException e) {
-        say("Temporal at %s: %s".formatted(settings.access().address(), e.getMessage()));
+        say("Temporal at %s: %s".formatted(settings.access().address(), CallFailure.reason(e)));
       }
       if (pause()) return;
     }

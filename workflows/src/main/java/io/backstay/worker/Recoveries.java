@@ -91,7 +91,8 @@ public final class Recoveries {
     } catch (WorkflowUpdateException e) {
       throw refused(e);
     } catch (WorkflowException | StatusRuntimeException e) {
-      throw new UnreachableException("answering " + run.workflowId() + ": " + e.getMessage(), e);
+      throw new UnreachableException(
+          "answering " + run.workflowId() + ": " + CallFailure.reason(e), e);
     }
   }
 

@@ -591,10 +591,10 @@ public final class Runs implements AutoCloseable {
   }
 
   private UnreachableException unreachable(String attempted, Exception cause) {
-    Throwable root = cause.getCause() instanceof StatusRuntimeException status ? status : cause;
     return new UnreachableException(
         "%s: Temporal at %s, namespace %s: %s"
-            .formatted(attempted, temporal.getOptions().getTarget(), namespace, root.getMessage()),
+            .formatted(
+                attempted, temporal.getOptions().getTarget(), namespace, CallFailure.reason(cause)),
         cause);
   }
 

@@ -105,7 +105,9 @@ public final class TemporalSchedules {
         case RESOURCE_EXHAUSTED ->
             throw new UnreachableException(
                 "%s: Temporal is running but overloaded (%s)".formatted(attempted, found), e);
-        default -> throw new UnreachableException(attempted + ": " + found, e);
+        default ->
+            throw new UnreachableException(
+                "%s: Temporal: %s".formatted(attempted, CallFailure.reason(e)), e);
       }
     }
   }

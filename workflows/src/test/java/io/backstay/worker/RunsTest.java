@@ -179,7 +179,8 @@ class RunsTest {
         Runs.connect(TemporalAccess.open("127.0.0.1:" + port), "g", "g", Time.system())) {
       assertThatThrownBy(() -> away.describe("full-backup/vol0"))
           .isInstanceOf(UnreachableException.class)
-          .hasMessageContaining("Temporal at 127.0.0.1:" + port + ", namespace g");
+          .hasMessageContaining("Temporal at 127.0.0.1:" + port + ", namespace g")
+          .hasMessageContaining("Connection refused");
       assertThatThrownBy(() -> away.start(INPUT)).isInstanceOf(UnreachableException.class);
       assertThatThrownBy(() -> away.list(Optional.empty(), Runs.Which.ALL, 9))
           .isInstanceOf(UnreachableException.class);

@@ -200,7 +200,9 @@ final class ServerProblems {
 
   /** Backstay never executes commands on other hosts, so the operator must perform this step. */
   private Step startingAt(String host) {
-    String start = "start host %1$s, then run: ssh %1$s backstay up".formatted(host);
+    String start =
+        "start host %1$s if it is down, then run: ssh %1$s backstay up. If that does not help, run 'backstay doctor' there"
+            .formatted(host);
     boolean isFirst = !local.isFirst() && host.equals(local.catalog().host());
     if (isFirst && report.isReplicated())
       return new Step.ByHand(
