@@ -300,6 +300,7 @@ final class Nodes implements AutoCloseable {
         return answer.get();
       } catch (ExecutionException e) {
         if (e.getCause() instanceof RefusedException refused) throw refused;
+        if (e.getCause() instanceof RuntimeException unchecked) throw unchecked;
         if (e.getCause() instanceof IOException) throw new UnreachableException(e.getMessage(), e);
         throw new AssertionError(e.getCause());
       }

@@ -2,13 +2,13 @@ package io.backstay.worker;
 
 import io.backstay.policy.DurationText;
 import io.backstay.policy.NewCopyChoice;
+import io.backstay.seam.Delays;
 import io.backstay.seam.Time;
 import io.backstay.wire.NewCopyFacts.Reason;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.NewCopies;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -69,8 +69,7 @@ final class CopyPauses implements NewCopyChoice.Permission {
 
   private void pause(String volume, Instant from, String why) {
     Pause before = ofVolumes.get(volume);
-    Duration length =
-        before == null ? FIRST : Collections.min(List.of(before.length().multipliedBy(2), LONGEST));
+    Duration length = before == null ? FIRST : Delays.longer(before.length(), LONGEST);
     ofVolumes.put(volume, new Pause(from, length, why));
   }
 
