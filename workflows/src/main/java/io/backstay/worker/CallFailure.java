@@ -4,7 +4,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.Objects;
 
-/** Describes a failed call to Temporal for an operator. */
+/** Turns the exception of a failed Temporal request into text for an error message. */
 final class CallFailure {
   private CallFailure() {}
 

@@ -56,7 +56,7 @@ class TemporalDatabaseTest {
   }
 
   @Test
-  void aDatabaseIsKeptIfAnotherFaultIsRepairedDuringTheTrials() throws Exception {
+  void aDatabaseIsKeptIfAnotherFaultIsRepairedDuringTheCheck() throws Exception {
     Path failed = directory.resolve("failed");
     Path running = directory.resolve("running");
     Path failsOnce = directory.resolve("server");
@@ -70,7 +70,7 @@ class TemporalDatabaseTest {
         """
             .formatted(failed, running));
     Files.setPosixFilePermissions(failsOnce, PosixFilePermissions.fromString("rwx------"));
-    // The script never answers, so its trial ends only when the time is up.
+    // The fake server never responds, so advance the clock past the startup timeout.
     Time impatient =
         new OtherTime(Time.system()) {
           private Duration skipped = Duration.ZERO;

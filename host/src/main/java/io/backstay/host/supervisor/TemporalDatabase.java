@@ -50,7 +50,8 @@ record TemporalDatabase(
     Path state = layout.temporalState();
     if (!Files.exists(state)) return;
     if (starts(Optional.of(state)) || !starts(Optional.empty())) return;
-    // The real cause, such as a damaged certificate, may have been repaired between the two trials.
+    // Try the copy again. The first start may have failed for another reason, such as a damaged
+    // certificate, that has been repaired since.
     if (starts(Optional.of(state))) return;
     Path aside = aside(state);
     setAside(state, aside);
