@@ -22,7 +22,12 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -85,16 +90,25 @@ class AgedGroupTest {
 
   /**
    * Without an index, this restore ran the archive out of memory. With 96 MiB that took two days of
-   * points, so a smaller heap keeps the test short. The heap must still have several MiB to spare,
-   * because on a slow host the automatic hash backup reads the same chain at the same time.
+   * points, so a smaller heap keeps the test short. Several restores at once then fill the caches
+   * that readers share, which leaves no room for a large array in the heap.
    */
   @Test
   @Extra
   void aLongChainIsRestoredInASmallHeap() throws Exception {
-    variables.put("BACKSTAY_HEAP", "56m");
+    variables.put("BACKSTAY_HEAP", "52m");
     start(9000, 32 << 20);
     assertRestored(8500, "--at", aged.time(8500).plusSeconds(1).toString());
     assertThat(gids("--last", "20")).hasSize(20).contains(aged.lastGid());
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      List<Callable<Void>> restores = new ArrayList<>();
+      for (long gid : LongStream.range(8400, 8408).toArray())
+        restores.add(() -> {
+          assertRestored(gid, "--gid", Long.toString(gid));
+          return null;
+        });
+      for (Future<Void> restore : threads.invokeAll(restores)) restore.get();
+    }
     assertArchiveDidNotCrash();
   }
 
@@ -240,7 +254,7 @@ class AgedGroupTest {
   }
 
   private void assertRestored(long gid, String... which) throws IOException {
-    Path file = directory.resolve("restored.img");
+    Path file = directory.resolve("restored-" + gid + ".img");
     group.succeed(words(List.of("restore", VOLUME, "--to", file.toString()), which));
     Age.compare(file, gid);
     Files.delete(file);

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.seam.Guard;
+import io.backstay.seam.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
@@ -75,8 +75,12 @@ public final class ChainMemory {
   final SharedCache<Owned<Integer>, byte[]> applied =
       new SharedCache<>(APPLIED_BYTES, part -> part.length);
 
-  /** Held while staging a window, which needs 16 MiB. */
-  final Guard staging = new Guard();
+  /**
+   * The buffer in which {@link Staging} sorts a run. There is only one, so only one reader stages
+   * at a time. It is off-heap, because a small heap with full caches has no room for so large an
+   * array.
+   */
+  final BufferPool staging = new BufferPool(1, Staging.RUN_BYTES);
 
   final BlockReads reads = new BlockReads();
   final BlockReads runs = new BlockReads(RUNS_AT_A_TIME, RUN_BLOCKS_MAX * Payload.CHECKSUM_BLOCK);

@@ -4,6 +4,7 @@ import io.backstay.archive.diffs.ChainMemory.Owned;
 import io.backstay.diff.BackgroundTask;
 import io.backstay.seam.AppendFile;
 import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
 import io.backstay.seam.Directory;
 import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.Time;
@@ -42,10 +43,11 @@ final class Staging implements Closeable {
   /** With fewer diffs, the block cache is enough. */
   static final int DIFFS_MIN = 200;
 
+  static final int RUN_BYTES = 8 << 20;
+
   private static final int INDEX_BITS = 19;
   private static final int EXTENTS_MAX = 280_000;
   private static final int WINDOW_BYTES = 1 << 30;
-  private static final int RUN_BYTES = 8 << 20;
   private static final int READERS = 8;
 
   /** A read counts as sequential if it starts within this distance of the previous one. */
@@ -99,11 +101,14 @@ final class Staging implements Closeable {
   }
 
   private void advance(long sector, Time time) {
-    try (var _ = files.memory().staging.hold()) {
+    try (BufferPool.Lease run = files.memory().staging.take()) {
       close();
       Plan plan = new Plan(sector);
       endSector = lastSector = plan.end;
-      if (plan.diffs.cardinality() >= DIFFS_MIN) window = Optional.of(new Window(plan, time));
+      if (plan.diffs.cardinality() >= DIFFS_MIN)
+        window = Optional.of(new Window(plan, run.buffer(), time));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     } catch (IOException e) {
       endSector = Long.MAX_VALUE;
       LOG.warn(
@@ -203,7 +208,7 @@ final class Staging implements Closeable {
     private final List<Integer> checksums = new ArrayList<>();
     private final BlockDevice file;
 
-    Window(Plan plan, Time time) throws IOException {
+    Window(Plan plan, ByteBuffer run, Time time) throws IOException {
       this.sectors = Arrays.copyOf(plan.sectors, plan.count);
       this.offsets = new int[plan.count];
       Directory directory = pin.scratch();
@@ -211,7 +216,6 @@ final class Staging implements Closeable {
       if (!DiffStore.hasRoom(directory, plan.bytes + RUN_BYTES))
         throw new NoSpaceException("no space left in " + directory.description());
       try (AppendFile out = directory.append(name)) {
-        byte[] run = new byte[RUN_BYTES];
         for (int from = 0; from < plan.count; ) from = writeRun(plan, from, run, out, time);
         this.file = directory.openDevice(name);
       } finally {
@@ -220,7 +224,7 @@ final class Staging implements Closeable {
     }
 
     /** Copies the next diffs' payloads. Returns the next payload's position in diff order. */
-    private int writeRun(Plan plan, int from, byte[] run, AppendFile out, Time time)
+    private int writeRun(Plan plan, int from, ByteBuffer run, AppendFile out, Time time)
         throws IOException {
       int to = from;
       for (long bytes = 0;
@@ -239,20 +243,20 @@ final class Staging implements Closeable {
       }
       readers.forEach(BackgroundTask::end);
       for (BackgroundTask reader : readers) reader.await();
-      ByteBuffer blocks = ByteBuffer.wrap(run, 0, Payload.blocks(length) * Payload.CHECKSUM_BLOCK);
+      ByteBuffer blocks = run.slice(0, Payload.blocks(length) * Payload.CHECKSUM_BLOCK);
       for (int checksum : Payload.checksumsOf(blocks.duplicate())) checksums.add(checksum);
       if (length > 0) out.append(blocks);
       return to;
     }
 
-    private void copy(Plan plan, int from, int to, byte[] run, int base) {
+    private void copy(Plan plan, int from, int to, ByteBuffer run, int base) {
       for (int sorted = from; sorted < to; sorted++) {
         int index = plan.index(sorted);
         int offset = offsets[index];
         offsets[index] = NOT_STAGED;
         if (plan.lengths[index] == 0) continue;
         try {
-          ByteBuffer into = ByteBuffer.wrap(run).slice(offset - base, plan.lengths[index]);
+          ByteBuffer into = run.slice(offset - base, plan.lengths[index]);
           files.read(plan.rank(sorted), plan.positions[index], into);
           offsets[index] = offset;
         } catch (IOException e) {
