@@ -352,7 +352,7 @@ public final class Survey {
     if (workers.values().stream()
         .anyMatch(worker -> worker.trouble().isEmpty() && !worker.isCutOff()))
       facts.put(HostFacts.TEMPORAL, new Reply.Done());
-    else troubles.put(HostFacts.TEMPORAL, "no workers are connected");
+    else troubles.put(HostFacts.TEMPORAL, "no worker reports that it can reach Temporal");
   }
 
   private StatusReport servers(Instant now, List<CurrentOperation> operations, CrashLoops crashes) {
