@@ -9,12 +9,16 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
 
 /**
  * Metrics of a server's operations. They are read from the ledger and the running operations, so
- * they stay correct across a restart. Use {@code backstay_operation_seconds_since_progress} to
+ * they stay correct across a restart. Use {@code backstay_operation_since_progress_seconds} to
  * alert on a stalled backup.
  */
 public final class VolumeMeters {
@@ -76,17 +80,41 @@ public final class VolumeMeters {
   }
 
   private void refresh() {
-    List<OperationReport> running =
-        operations.select(new ListOperations(ListOperations.Which.RUNNING));
-    done.register(
-        running.stream().map(r -> MultiGauge.Row.of(tags(r), (double) r.bytesDone())).toList(),
-        true);
-    stalled.register(
-        running.stream().map(r -> MultiGauge.Row.of(tags(r), r, this::since)).toList(), true);
+    Map<Tags, Progress> running =
+        progress(operations.select(new ListOperations(ListOperations.Which.RUNNING)));
+    done.register(rows(running, Progress::bytesDone), true);
+    stalled.register(rows(running, this::secondsSince), true);
   }
 
-  private double since(OperationReport report) {
-    return Duration.between(report.lastProgress(), time.now()).toMillis() / 1000.0;
+  /**
+   * The progress of a volume's operations of one kind. They share a time series, so the one that
+   * has stalled longest must determine the time.
+   */
+  record Progress(long bytesDone, Instant last) {
+    private Progress plus(Progress other) {
+      return new Progress(
+          bytesDone + other.bytesDone, last.isBefore(other.last) ? last : other.last);
+    }
+  }
+
+  static Map<Tags, Progress> progress(List<OperationReport> running) {
+    return running.stream()
+        .collect(
+            Collectors.toMap(
+                VolumeMeters::tags,
+                report -> new Progress(report.bytesDone(), report.lastProgress()),
+                Progress::plus));
+  }
+
+  private static List<MultiGauge.Row<Progress>> rows(
+      Map<Tags, Progress> running, ToDoubleFunction<Progress> value) {
+    return running.entrySet().stream()
+        .map(entry -> MultiGauge.Row.of(entry.getKey(), entry.getValue(), value))
+        .toList();
+  }
+
+  private double secondsSince(Progress progress) {
+    return Duration.between(progress.last(), time.now()).toMillis() / 1000.0;
   }
 
   private static Tags tags(OperationReport report) {
