@@ -90,8 +90,8 @@ class AgedGroupTest {
 
   /**
    * Without an index, this restore ran the archive out of memory. With 96 MiB that took two days of
-   * points, so a smaller heap keeps the test short. Several restores at once then fill the caches
-   * that readers share, which leaves no room for a large array in the heap.
+   * points, so a smaller heap keeps the test short. The eight concurrent restores fill the
+   * archive's caches, so any large allocation on the restore path would crash it.
    */
   @Test
   @Extra

@@ -87,8 +87,11 @@ public final class VolumeMeters {
   }
 
   /**
-   * The progress of a volume's operations of one kind. They share a time series, so the one that
-   * has stalled longest must determine the time.
+   * The combined progress of operations with the same volume and kind, which have the same metric
+   * labels.
+   *
+   * @param bytesDone the sum over the operations
+   * @param last when the longest-stalled operation last made progress
    */
   record Progress(long bytesDone, Instant last) {
     private Progress plus(Progress other) {

@@ -50,8 +50,8 @@ record TemporalDatabase(
     Path state = layout.temporalState();
     if (!Files.exists(state)) return;
     if (starts(Optional.of(state)) || !starts(Optional.empty())) return;
-    // Try the copy again. The first start may have failed for another reason, such as a damaged
-    // certificate, that has been repaired since.
+    // Test the current database once more before discarding it. The first test may have failed
+    // because of an unrelated fault, such as a damaged certificate, that is now repaired.
     if (starts(Optional.of(state))) return;
     Path aside = aside(state);
     setAside(state, aside);

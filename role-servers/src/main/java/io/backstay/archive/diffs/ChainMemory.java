@@ -76,9 +76,9 @@ public final class ChainMemory {
       new SharedCache<>(APPLIED_BYTES, part -> part.length);
 
   /**
-   * The buffer in which {@link Staging} sorts a run. There is only one, so only one reader stages
-   * at a time. It is off-heap, because a small heap with full caches has no room for so large an
-   * array.
+   * The sort buffer of {@link Staging}. Readers take turns with this single buffer, which also
+   * limits the heap that their sorting needs. The buffer is off-heap, because an array of this size
+   * may not fit into a small heap when the caches are full.
    */
   final BufferPool staging = new BufferPool(1, Staging.RUN_BYTES);
 
