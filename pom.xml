@@ -33,10 +33,23 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
-    <backstay.jdk>[25,26)</backstay.jdk>
-    <!-- Which tests run: "fixed", "all", or the number of a share. See io.backstay.twin.Selection. -->
-    <backstay.tests>fixed</backstay.tests>
-    <backstay.long>false</backstay.long>
+    <!-- The profiles below override these four. The first is the JUnit tag expression that selects the *IT classes. -->
+    <backstay.test.tags>smoke</backstay.test.tags>
+    <backstay.test.tools>none</backstay.test.tools>
+    <backstay.test.skipUnit>${skipTests}</backstay.test.skipUnit>
+    <backstay.samples>small</backstay.samples>
+    <skipTests>false</skipTests>
+    <skipITs>${skipTests}</skipITs>
+    <!-- JaCoCo puts its agent here. -->
+    <argLine/>
+    <!-- add-opens: the simulator's seeded scheduler needs the builder of virtual threads.
+         trackAllThreads: the threads of a server that died in a test wait for ever. Untracked, they can be garbage-collected,
+         along with the server's direct memory. -->
+    <backstay.test.jvm>-XX:+UseSerialGC -Xmx2g -Djdk.trackAllThreads=false --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.lang=ALL-UNNAMED -Djava.awt.headless=true -Djunit.jupiter.execution.timeout.threaddump.enabled=true -Djunit.jupiter.execution.timeout.default=${backstay.test.timeout} -Dbackstay.samples=${backstay.samples}</backstay.test.jvm>
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
+    <!-- A test that is named on the command line exists in only one module. -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
+    <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
     <!-- A test without a timeout of its own fails after this long, with a thread dump, so that a hang names its cause. -->
     <backstay.test.timeout>20m</backstay.test.timeout>
     <!-- Of the process that runs a module's tests: most of what tests do they do too seldom for the second compiler to pay. -->
@@ -87,6 +100,7 @@
     <zxing.version>3.5.4</zxing.version>
     <selenium.version>4.55.0</selenium.version>
     <axe.version>4.11.1</axe.version>
+    <surefire.version>3.6.1</surefire.version>
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.0</archunit.version>
@@ -162,6 +176,27 @@
         <groupId>io.backstay</groupId>
         <artifactId>backstay-cli</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-client</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-gateway</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.backstay</groupId>
+        <artifactId>backstay-cli</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
       </dependency>
       <dependency>
         <!-- JUnit names an older version than Micrometer. -->
@@ -455,34 +490,6 @@
           <configuration>
             <release>${maven.compiler.release}</release>
             <parameters>true</parameters>
-            <showWarnings>true</showWarnings>
-            <compilerArgs>
-              <!-- path, classfile: complaints about other people's jars. options: none of ours are obsolete. -->
-              <arg>-Xlint:all,-processing,-serial,-try,-path,-classfile,-options</arg>
-              <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.checks}</arg>
-              <!-- Used only when javac is forked (Maven itself on an older JDK); otherwise .mvn/jvm.config opens these. -->
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
           <executions>
             <execution>
@@ -495,22 +502,33 @@
         </plugin>
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>${surefire.version}</version>
           <configuration>
+            <skipTests>${backstay.test.skipUnit}</skipTests>
             <forkCount>${backstay.test.forks}</forkCount>
-            <!-- add-opens: the seeded scheduler of the simulator reaches the virtual threads' builder.
-                 trackAllThreads: threads of servers that died in a test wait for ever; nobody knows them, so they can be collected,
-                 and the direct memory of their servers with them. -->
-            <argLine>${backstay.test.compilers} -XX:+UseSerialGC -Xmx2g -Djdk.trackAllThreads=false --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.lang=ALL-UNNAMED</argLine>
-            <trimStackTrace>false</trimStackTrace>
+            <runOrder>alphabetical</runOrder>
+            <argLine>@{argLine} ${backstay.test.compilers} ${backstay.test.jvm}</argLine>
             <systemPropertyVariables>
-              <backstay.tests>${backstay.tests}</backstay.tests>
-              <backstay.long>${backstay.long}</backstay.long>
               <backstay.root>${maven.multiModuleProjectDirectory}</backstay.root>
-              <junit.jupiter.execution.timeout.default>${backstay.test.timeout}</junit.jupiter.execution.timeout.default>
-              <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
-              <java.awt.headless>true</java.awt.headless>
             </systemPropertyVariables>
+          </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>exec-maven-plugin</artifactId>
+          <version>3.6.4</version>
+        </plugin>
+        <plugin>
+          <groupId>com.diffplug.spotless</groupId>
+          <artifactId>spotless-maven-plugin</artifactId>
+          <version>3.11.0</version>
+          <configuration>
+            <java>
+              <!-- It also sorts the imports and removes unused ones. -->
+              <googleJavaFormat>
+                <style>GOOGLE</style>
+              </googleJavaFormat>
+            </java>
           </configuration>
         </plugin>
         <plugin>
@@ -525,93 +543,251 @@
     </pluginManagement>
     <plugins>
       <plugin>
-        <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <inherited>false</inherited>
         <executions>
           <execution>
-            <id>versions</id>
+            <id>check-test-tools</id>
+            <phase>pre-integration-test</phase>
             <goals>
-              <goal>enforce</goal>
+              <goal>exec</goal>
             </goals>
             <configuration>
-              <rules>
-                <requireMavenVersion>
-                  <version>[3.8.7,)</version>
-                </requireMavenVersion>
-                <requireJavaVersion>
-                  <version>[17,)</version>
-                  <message>Maven itself needs a JDK 17 or newer; the sources need a JDK 25 beside it.</message>
-                </requireJavaVersion>
-                <banDuplicatePomDependencyVersions/>
-                <requireUpperBoundDeps/>
-              </rules>
+              <executable>${project.basedir}/deployment/install-test-tools.sh</executable>
+              <commandlineArgs>--check ${backstay.test.tools}</commandlineArgs>
             </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
-        <!-- Finds a JDK 25 on this machine by itself, so that Maven may run on an older one. -->
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.3.0</version>
+        <artifactId>maven-failsafe-plugin</artifactId>
+        <version>${surefire.version}</version>
+        <configuration>
+          <groups>${backstay.test.tags}</groups>
+          <forkCount>${backstay.test.forks}</forkCount>
+          <runOrder>alphabetical</runOrder>
+          <!-- With a fixed name, a module in which no test is selected would report the failures of an earlier run. -->
+          <summaryFile>${project.build.directory}/failsafe-summaries/${maven.build.timestamp}.xml</summaryFile>
+          <classesDirectory>${project.build.outputDirectory}</classesDirectory>
+          <argLine>@{argLine} ${backstay.test.compilers} ${backstay.test.jvm}</argLine>
+          <systemPropertyVariables>
+            <backstay.root>${maven.multiModuleProjectDirectory}</backstay.root>
+            <backstay.launcher>${maven.multiModuleProjectDirectory}/backstay</backstay.launcher>
+          </systemPropertyVariables>
+          <environmentVariables>
+            <BACKSTAY_NO_BUILD>1</BACKSTAY_NO_BUILD>
+            <!-- A server that lives for a minute would spend half of it compiling code that it runs once. -->
+            <BACKSTAY_JAVA_OPTS>-XX:TieredStopAtLevel=1</BACKSTAY_JAVA_OPTS>
+            <!-- install-test-tools.sh links these. -->
+            <BACKSTAY_TEMPORAL>${maven.multiModuleProjectDirectory}/target/test-tools/temporal</BACKSTAY_TEMPORAL>
+            <BACKSTAY_OBJECT_STORES>${maven.multiModuleProjectDirectory}/target/test-tools/conda</BACKSTAY_OBJECT_STORES>
+          </environmentVariables>
+        </configuration>
         <executions>
           <execution>
-            <!-- Maven prints the id when this fails, and its own message names no remedy. -->
-            <id>a JDK 25 must be on this machine; ./backstay says how to get one</id>
             <goals>
-              <goal>select-jdk-toolchain</goal>
+              <goal>integration-test</goal>
+              <goal>verify</goal>
             </goals>
-            <configuration>
-              <version>${backstay.jdk}</version>
-            </configuration>
           </execution>
         </executions>
       </plugin>
     </plugins>
   </build>
 
+  <!-- If two active profiles set the same property, the later one wins. -->
   <profiles>
     <profile>
-      <!-- A test that is named with -Dtest runs even if it is not in the fixed set. -->
-      <id>named-tests</id>
-      <activation>
-        <property>
-          <name>test</name>
-        </property>
-      </activation>
+      <!-- Adds the integration tests, which are the *IT classes without a tag. -->
+      <id>integration</id>
       <properties>
-        <backstay.tests>named</backstay.tests>
+        <backstay.test.tags>none() | smoke</backstay.test.tags>
+        <backstay.test.tools>integration</backstay.test.tools>
       </properties>
     </profile>
     <profile>
-      <!-- google-java-format must run on a JDK that knows the language it formats. -->
-      <id>format</id>
+      <!-- What CI runs after the default tests: the integration tests, and the system tests tagged "gate". -->
+      <id>ci</id>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>none() | gate</backstay.test.tags>
+        <backstay.test.tools>ci</backstay.test.tools>
+        <backstay.test.skipUnit>true</backstay.test.skipUnit>
+      </properties>
+    </profile>
+    <profile>
+      <!-- All tests except the soak tests, with every case and more seeds. -->
+      <id>system</id>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>!soak</backstay.test.tags>
+        <backstay.test.tools>system</backstay.test.tools>
+        <backstay.samples>full</backstay.samples>
+      </properties>
+    </profile>
+    <profile>
+      <!-- All tests, with campaigns at their full length. -->
+      <id>soak</id>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>any() | none()</backstay.test.tags>
+        <backstay.test.tools>system</backstay.test.tools>
+        <backstay.samples>soak</backstay.samples>
+        <backstay.test.timeout>24h</backstay.test.timeout>
+      </properties>
+    </profile>
+    <profile>
+      <!-- -Dgroups=vm runs the tests with that tag. -->
+      <id>selected-tags</id>
       <activation>
-        <jdk>[21,)</jdk>
+        <property>
+          <name>groups</name>
+        </property>
+      </activation>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>${groups}</backstay.test.tags>
+      </properties>
+    </profile>
+    <profile>
+      <!-- -Dit.test=NAME runs only that class, whatever its tags. -->
+      <id>selected-tests</id>
+      <activation>
+        <property>
+          <name>it.test</name>
+        </property>
+      </activation>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>any() | none()</backstay.test.tags>
+        <backstay.test.skipUnit>true</backstay.test.skipUnit>
+      </properties>
+    </profile>
+    <profile>
+      <!-- The formatter, Error Prone, compiler warnings and dependency versions. Maven itself must run on JDK 25. -->
+      <id>lint</id>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <build>
+        <!-- Maven would not recompile, and so not check, classes that an ordinary build has already compiled. -->
+        <directory>${project.basedir}/target/lint</directory>
+        <plugins>
+          <plugin>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.7.0</version>
+            <executions>
+              <execution>
+                <id>versions</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <banDuplicatePomDependencyVersions/>
+                    <requireUpperBoundDeps/>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <phase>validate</phase>
+                <goals>
+                  <goal>check</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <showWarnings>true</showWarnings>
+              <compilerArgs>
+                <!-- path, classfile: complaints about other people's jars. options: none of ours are obsolete. -->
+                <arg>-Xlint:all,-processing,-serial,-try,-path,-classfile,-options</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                <arg>-Xplugin:ErrorProne ${errorprone.checks}</arg>
+              </compilerArgs>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${errorprone.version}</version>
+                </path>
+              </annotationProcessorPaths>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- Writes target/coverage/index.html. Only the test JVMs are measured, not the servers that they start. -->
+      <id>coverage</id>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>0.8.16</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
+                <configuration>
+                  <includes>
+                    <include>io.backstay.*</include>
+                  </includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- If Maven runs on an older JDK, it finds a JDK 25 for the compiler and the tests. -->
+      <id>older-jdk</id>
+      <activation>
+        <jdk>(,25)</jdk>
       </activation>
       <build>
         <plugins>
           <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <version>3.11.0</version>
-            <configuration>
-              <java>
-                <googleJavaFormat>
-                  <style>GOOGLE</style>
-                </googleJavaFormat>
-                <removeUnusedImports/>
-              </java>
-              <upToDateChecking>
-                <enabled>true</enabled>
-              </upToDateChecking>
-            </configuration>
+            <artifactId>maven-toolchains-plugin</artifactId>
+            <version>3.3.0</version>
             <executions>
               <execution>
-                <id>format</id>
-                <phase>verify</phase>
+                <!-- Maven prints the id when this fails, and its own message names no remedy. -->
+                <id>a JDK 25 must be on this machine; ./backstay says how to get one</id>
                 <goals>
-                  <goal>check</goal>
+                  <goal>select-jdk-toolchain</goal>
                 </goals>
+                <configuration>
+                  <version>[25,)</version>
+                </configuration>
               </execution>
             </executions>
           </plugin>

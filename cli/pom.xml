@@ -13,7 +13,7 @@
   <description>The composition root and the one executable.</description>
 
   <properties>
-    <!-- Its tests leave the processors to the servers that they start; which run beside each other, JUnit says. -->
+    <!-- Two test JVMs could choose the same ports for their groups. -->
     <backstay.test.forks>1</backstay.test.forks>
     <native.artifacts>jna,zstd-jni,snappy-java,lz4-java,netty-tcnative-boringssl-static,netty-transport-native-epoll,grpc-netty-shaded</native.artifacts>
   </properties>
@@ -56,7 +56,7 @@
       <artifactId>temporal-sdk</artifactId>
     </dependency>
     <dependency>
-      <!-- For a demo where no Temporal server can be had: docs/decisions/0007. -->
+      <!-- Lets the demo run before the Temporal server is built: docs/decisions/0007. -->
       <groupId>io.temporal</groupId>
       <artifactId>temporal-test-server</artifactId>
     </dependency>
@@ -124,26 +124,16 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.seleniumhq.selenium</groupId>
-      <artifactId>selenium-chrome-driver</artifactId>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-client</artifactId>
+      <type>test-jar</type>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.seleniumhq.selenium</groupId>
-      <artifactId>selenium-support</artifactId>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-gateway</artifactId>
+      <type>test-jar</type>
       <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.deque.html.axe-core</groupId>
-      <artifactId>selenium</artifactId>
-      <scope>test</scope>
-      <!-- Only axe.min.js is used. -->
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>com.tngtech.archunit</groupId>
@@ -167,21 +157,31 @@
       <plugin>
         <!-- The launcher runs target/app/backstay.jar; the manifest names the other jars, so that a stale one beside it is never loaded. -->
         <artifactId>maven-jar-plugin</artifactId>
-        <configuration>
-          <outputDirectory>${project.build.directory}/app</outputDirectory>
-          <finalName>backstay</finalName>
-          <archive>
-            <manifest>
-              <mainClass>io.backstay.cli.Backstay</mainClass>
-              <addClasspath>true</addClasspath>
-              <useUniqueVersions>false</useUniqueVersions>
-              <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
-            </manifest>
-            <manifestEntries>
-              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
-            </manifestEntries>
-          </archive>
-        </configuration>
+        <executions>
+          <execution>
+            <id>default-jar</id>
+            <configuration>
+              <outputDirectory>${project.build.directory}/app</outputDirectory>
+              <finalName>backstay</finalName>
+              <archive>
+                <manifest>
+                  <mainClass>io.backstay.cli.Backstay</mainClass>
+                  <addClasspath>true</addClasspath>
+                  <useUniqueVersions>false</useUniqueVersions>
+                  <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
+                </manifest>
+                <manifestEntries>
+                  <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
+                </manifestEntries>
+              </archive>
+            </configuration>
+          </execution>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -232,6 +232,24 @@
               <fileMappers>
                 <org.codehaus.plexus.components.io.filemappers.FlattenFileMapper/>
               </fileMappers>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- Integration and system tests start their servers through the launcher, so it must run this build. -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>publish-build</id>
+            <phase>pre-integration-test</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${maven.multiModuleProjectDirectory}/backstay</executable>
+              <commandlineArgs>build --publish-only ${maven.build.timestamp}</commandlineArgs>
             </configuration>
           </execution>
         </executions>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes docs/reference/dependencies.md: what Backstay ships, with licences.
 
-Run it after a build (./backstay help) and after any change of a dependency; DependenciesTest says when. Licences of
+Run it after a build (./backstay help) and after any change of a dependency; DependenciesIT says when. Licences of
 Java libraries come from their POMs in the local Maven repository, those of Go modules from the files in the module
 cache (run deployment/temporal/install.sh before).
 """
@@ -92,7 +92,7 @@ with open(f"{root}/docs/reference/dependencies.md", "w") as out:
     out.write(
         f"""# Dependencies
 
-The third-party software that Backstay ships, with versions and licences. `deployment/dependencies.py` writes this page, and `DependenciesTest` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
+The third-party software that Backstay ships, with versions and licences. `deployment/dependencies.py` writes this page, and `DependenciesIT` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
 
 To look for known vulnerabilities, see [SECURITY.md](../../SECURITY.md#known-vulnerabilities).
 

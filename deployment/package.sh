@@ -29,6 +29,7 @@ run_package() {
 
   "$java_home/bin/jlink" --add-modules "$java_modules" --strip-debug --no-header-files --no-man-pages --output "$lib/java"
   cp "$root/backstay" "$lib/"
+  install -D -m 644 "$root/deployment/train.sh" "$lib/deployment/train.sh"
   install -m 755 "$temporal" "$lib/temporal"
   cp -r "$app" "$lib/.app/$id"
   rm -f "$lib/.app/$id"/*.aot*
@@ -37,8 +38,7 @@ run_package() {
   ln -s ../lib/backstay/backstay "$stage/usr/bin/backstay"
   # Caches for a quick start fit only the Java that made them.
   java_home=$lib/java
-  train "$lib/.app/$id" servers
-  train "$lib/.app/$id" commands
+  train_all "$lib/.app/$id"
   rm -f "$lib/.app/$id"/*.lock
 
   "$lib/backstay" manual --to "$stage/usr/share/man/man1" >/dev/null

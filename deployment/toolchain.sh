@@ -1,12 +1,10 @@
-# Sourced by ./backstay on a host without a JDK or Maven: downloads pinned ones into the user's cache. Needs no root.
+# Sourced by ./backstay on a host without a JDK: downloads a pinned one into the user's cache. Needs no root.
 
 # The OpenJDK build of conda-forge. Its package is an uncompressed zip file around a tar.zst; the pin includes where that is, so no
 # unzip is needed.
 readonly jdk_url=https://conda.anaconda.org/conda-forge/linux-64/openjdk-25.0.2-h1602c4f_26.conda
 readonly jdk_sha256=703aa71462f1b7b8804e1ba6f2663073c47808c693e8a912eb0ce3191ebe90fb
 readonly jdk_tar_offset=181 jdk_tar_bytes=122529458
-readonly maven_url=https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.9.11/apache-maven-3.9.11-bin.tar.gz
-readonly maven_sha256=4b7195b6a4f5c81af4c0212677a32ee8143643401bc6e1e8412e6b06ea82beac
 
 # fetch URL SHA256 UNPACK TARGET: downloads a file, checks it, and calls UNPACK FILE DIRECTORY. TARGET appears complete or not at all.
 fetch() (
@@ -50,8 +48,22 @@ unpack_jdk() {
   done
 }
 
-unpack_maven() { tar -xzf "$1" --no-same-owner -C "$2" --strip-components=1; }
-
 fetch_jdk() { [[ $HOSTTYPE == x86_64 ]] && fetch "$jdk_url" "$jdk_sha256" unpack_jdk "$tools/jdk-$jdk_wanted"; }
 
-fetch_maven() { fetch "$maven_url" "$maven_sha256" unpack_maven "$tools/maven"; }
+install_jdk() {
+  load build
+  trap interrupted INT TERM
+  require_space "$tools"
+  say "no JDK $jdk_wanted was found; installing one (120 MB to download) in $tools"
+  fetch_jdk && find_jdk && return 0
+  cat >&2 <<EOF
+backstay: a JDK $jdk_wanted or newer is missing, and none could be downloaded. Check the network and try again, or install one yourself.
+  Looked at: BACKSTAY_JAVA_HOME, JAVA_HOME (${JAVA_HOME:-not set}), java on PATH, /usr/lib/jvm, ~/.sdkman, /opt, ~/.jdks
+  Get one:   Debian/Ubuntu with the Adoptium repository:  apt install temurin-25-jdk
+             (how to add it: https://adoptium.net/installation/linux/)
+             Debian 14, Ubuntu 26.04 or newer:            apt install openjdk-25-jdk-headless
+             SDKMAN, as an ordinary user:                 sdk install java 25-tem
+  It need not become the default java: this launcher finds it, or set BACKSTAY_JAVA_HOME.
+EOF
+  exit 1
+}

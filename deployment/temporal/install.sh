@@ -16,6 +16,7 @@ build=$(cat "$here"/*.go "$here"/go.mod "$here"/go.sum | sha256sum | cut -c1-12)
 cache=${XDG_CACHE_HOME:-$home/.cache}/backstay/temporal/$build/temporal
 # Not in temporal/, which may belong to the user of the server.
 in_data=${BACKSTAY_DIR:+$BACKSTAY_DIR/temporal-build/$build/temporal}
+free_mib_min=3072
 proxy=${GOPROXY:-https://proxy.golang.org}
 proxy=${proxy%%[,|]*}
 
@@ -55,8 +56,9 @@ find_go() {
 
 # Builds into directory $1, which is removed afterwards whatever happens. The module cache is Go's own, so that nothing is downloaded twice.
 go_build() (
-  local scratch=$1 started=$SECONDS said=0 seen=0 lines doing pid
+  local scratch=$1
   export GOCACHE=$scratch/cache GOTMPDIR=$scratch/tmp GOFLAGS="-trimpath -buildvcs=false -mod=readonly" CGO_ENABLED=0 GOWORK=off
+  export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-1500MiB} # by default, the compiler spends much of its time collecting garbage
   export GOTOOLCHAIN=${GOTOOLCHAIN:-auto}
   unset GOOS GOARCH
   mkdir -p "$scratch/bin" "$GOTMPDIR"
@@ -65,28 +67,29 @@ go_build() (
     export GOMODCACHE=$scratch/modules GOPATH=$scratch/go GOFLAGS="$GOFLAGS -modcacherw"
   fi
   cd "$here"
-  "$go_command" build -gcflags all=-dwarf=false -ldflags "-s -w" -o "$scratch/bin/temporal" . >"$scratch/log" 2>&1 & # with descriptor 9: see adopt
-  pid=$!
-  trap 'kill "$pid" 2>/dev/null || true' EXIT
-  while kill -0 "$pid" 2>/dev/null; do
-    sleep 0.5
-    if ((SECONDS - started - said >= 10)); then
-      said=$((SECONDS - started))
-      lines=$(wc -l <"$scratch/log")
-      if ((lines > seen)); then
-        doing=$(tail -n 1 "$scratch/log")
-      else
-        doing="compiling, $(du -sm "$GOCACHE" 2>/dev/null | cut -f1) MiB so far"
-      fi
-      seen=$lines
-      say "building the Temporal server: $said s, $doing"
+  touch "$scratch/packages" "$scratch/log"
+  report_progress "$scratch" "$BASHPID" >/dev/null 9>&- &
+  reporter=$!
+  trap 'kill "$reporter" 2>/dev/null || true' EXIT
+  # Listing the packages also downloads their modules. Go inherits descriptor 9: see adopt.
+  "$go_command" list -deps . >"$scratch/packages" 2>"$scratch/log" &&
+    "$go_command" build -v -gcflags all=-dwarf=false -ldflags "-s -w" -o "$scratch/bin/temporal" . >"$scratch/log" 2>&1 && return
+  tail -n 15 "$scratch/log" >&2
+  return 1
+)
+
+# report_progress DIRECTORY PID: runs until PID exits. Go logs one line for each module that it downloads or package that it compiles.
+report_progress() {
+  local total lines
+  while sleep 10 2>&- && kill -0 "$2" 2>/dev/null; do
+    total=$(wc -l <"$1/packages") lines=$(wc -l <"$1/log")
+    if ((total == 0)); then
+      say "building the Temporal server: $SECONDS s, $lines of about $(grep -c $'^\t' "$here/go.mod") modules downloaded"
+    else
+      say "building the Temporal server: $SECONDS s, $lines of $total packages compiled ($((100 * lines / total))%)"
     fi
   done
-  if ! wait "$pid"; then
-    tail -n 15 "$scratch/log" >&2
-    return 1
-  fi
-)
+}
 
 # Downloads the pinned Go into directory $1 and sets go_command to it. Sets `problem` where it fails.
 download_go() {
@@ -144,7 +147,10 @@ install_at() {
   if [[ -x $target ]]; then return 0; fi
   adopt "$target"
   if [[ -x $target ]]; then return 0; fi
+  (($(df -m --output=avail "$directory" | tail -n 1) >= free_mib_min)) ||
+    { say "not enough disk space: building the Temporal server needs $free_mib_min MiB in $directory. Free some space and try again"; exit 8; }
   scratch=$(mktemp -d "$directory/.build.XXXXXX")
+  trap 'remove "$scratch"; say "interrupted. Run the command again to continue; downloaded modules are kept"; exit 130' INT
   if find_go || download_go "$scratch"; then
     say "building the Temporal server with $go_command; four minutes on two cores, only this once"
     problem="it could not be built from $here"

@@ -105,7 +105,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "  backstay backup full vol0",
       "  backstay restore vol0 --to /srv/restored.img",
       "",
-      "For developers, in the source directory: ./backstay test | simulate | bench | package",
+      "For developers: ./backstay test | lint | format | simulate | bench | package",
       "",
       "Exit codes: 0 done, 1 failed, 2 usage error, 3 partly done, 4 refused and",
       "nothing changed, 5 cancelled, 6 not found, 7 conflict, 8 server unreachable,",
@@ -118,7 +118,7 @@ public final class Backstay implements Callable<Integer> {
    * servers right away; a plus marks commands that query Temporal.
    */
   private static final String COMMANDS =
-      "up down host catalog join* operator status* console* check* doctor* log* recover* repair* volume* undelete*+ vm* backup+ snapshot+"
+      "up down host catalog join* operator status*+ console* check*+ doctor*+ log* recover* repair* volume* undelete*+ vm* backup*+ snapshot+"
           + " point* restore+ file* export* verify+ heal disk* object* apply*+ replicate synchronize primary"
           + " target retain merge*+ kick* notify kit bucket schedule policy run+ temporal inspect convert"
           + " merge-wdiff apply-wdiff raft server* completion manual drill test demo";

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.terminal.Schema;
+import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.PackBuilder;

@@ -7,12 +7,13 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.TypedCommand;
 import io.backstay.cli.harness.Answer;
 import io.backstay.cli.harness.ScratchGroup;
-import io.backstay.cli.terminal.Schema;
 import io.backstay.host.group.Launch;
 import io.backstay.host.supervisor.Group;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
+import io.backstay.twin.Prerequisites;
+import io.backstay.twin.Schema;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,8 +24,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.function.Executable;
 
 /**
@@ -46,13 +45,6 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
         .run(() -> Backstay.execute(shell, words));
   }
 
-  /** Needs a Temporal server, which "backstay test" provides. */
-  public static void requireTemporal() {
-    boolean isThere = System.getenv("BACKSTAY_TEMPORAL") != null;
-    if (!isThere) System.err.println("!!! SKIPPED: BACKSTAY_TEMPORAL names no Temporal server");
-    Assumptions.assumeTrue(isThere, "BACKSTAY_TEMPORAL names a Temporal server");
-  }
-
   /**
    * Starts a group with the launcher, like a user.
    *
@@ -66,7 +58,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   /** The same, with extra environment variables for the group's processes. */
   public static LiveGroup launched(Path directory, Map<String, String> variables, String... more)
       throws IOException, InterruptedException {
-    requireTemporal();
+    Prerequisites.requireTemporal();
     LiveGroup group = new LiveGroup(directory);
     group.variables.putAll(variables);
     List<String> up = new ArrayList<>(List.of("up", "--while"));
@@ -195,29 +187,6 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   /** Sends a signal such as STOP or CONT. */
   public static void signal(String name, long pid) throws IOException, InterruptedException {
     new ProcessBuilder("kill", "-" + name, Long.toString(pid)).inheritIO().start().waitFor();
-  }
-
-  public static void await(String what, BooleanSupplier condition) {
-    await(what, WAIT_MAX, ASK_EVERY, condition);
-  }
-
-  /** For work that takes minutes and that frequent polling would slow down. */
-  public static void awaitLong(String what, BooleanSupplier condition) {
-    await(what, Duration.ofMinutes(30), Duration.ofSeconds(2), condition);
-  }
-
-  private static void await(
-      String what, Duration limit, Duration pause, BooleanSupplier condition) {
-    long begun = System.nanoTime();
-    while (!condition.getAsBoolean()) {
-      if (System.nanoTime() - begun > limit.toNanos())
-        throw new AssertionError("not in time: " + what);
-      try {
-        Time.system().sleep(pause);
-      } catch (InterruptedException e) {
-        throw new AssertionError(e);
-      }
-    }
   }
 
   static List<String> names() {

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.command.Shell;
-import io.backstay.cli.terminal.Schema;
 import io.backstay.seam.Time;
+import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

@@ -91,19 +91,6 @@ public final class Tools {
     }
   }
 
-  public String sha256(Path file) throws IOException, InterruptedException {
-    return sha256(List.of(file)).getFirst();
-  }
-
-  /**
-   * The SHA-256 checksums in hex, in the order of the files. Uses an external program, which is
-   * several times faster than a freshly started JVM.
-   */
-  public List<String> sha256(List<Path> files) throws IOException, InterruptedException {
-    String printed = run("sha256sum", files.stream().map(Path::toString).toArray(String[]::new));
-    return printed.lines().map(line -> line.split(" ")[0]).toList();
-  }
-
   private List<String> line(String name, String... arguments) {
     List<String> line = new ArrayList<>(List.of(path(name)));
     line.addAll(List.of(arguments));

@@ -2,6 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
+import io.backstay.twin.Prerequisites;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -16,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Assumptions;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
@@ -26,7 +26,7 @@ import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.LegacyMd5Plugin;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** A real S3 server on this host. "backstay test" installs the programs. */
+/** A real S3 server on this host. */
 public final class LiveStore implements AutoCloseable {
   /** In the form that Garage requires. */
   public static final BucketCredentials KEYS =
@@ -140,14 +140,9 @@ public final class LiveStore implements AutoCloseable {
     return store.ready();
   }
 
-  /** The path of "weed" or "garage". Skips the test, loudly, if the stores are not installed. */
+  /** The path of "weed" or "garage". */
   public static String program(String name) {
-    String directory = System.getenv("BACKSTAY_OBJECT_STORES");
-    if (directory == null)
-      System.err.println("!!! SKIPPED: BACKSTAY_OBJECT_STORES names no directory with " + name);
-    Assumptions.assumeTrue(
-        directory != null, "BACKSTAY_OBJECT_STORES names a directory with SeaweedFS and Garage");
-    return Path.of(directory, name).toString();
+    return Prerequisites.requireObjectStores().resolve(name).toString();
   }
 
   private static int freePorts() {

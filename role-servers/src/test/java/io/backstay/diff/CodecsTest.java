@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.Compression;
-import io.backstay.twin.Slow;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wdiff.MalformedDiffException;
@@ -16,7 +15,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Slow
 class CodecsTest {
   @ParameterizedTest
   @ValueSource(

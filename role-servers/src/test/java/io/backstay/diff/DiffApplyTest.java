@@ -7,7 +7,6 @@ import io.backstay.model.Compression;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.BufferPool;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.Slow;
 import io.backstay.wdiff.DiffRecord.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,7 +17,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Zeroes and discards become zeroes (rule L7), and nothing else changes. */
-@Slow
 class DiffApplyTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 512, 4096})

@@ -3,7 +3,6 @@ package io.backstay.diff;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Compression;
-import io.backstay.twin.Slow;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wlog.SessionUuid;
 import java.io.ByteArrayOutputStream;
@@ -18,7 +17,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-@Slow
 class DiffMergeTest {
   private static final int SEEDS = 300;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.seam.Directory;
 import io.backstay.twin.FileDamage;
 import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.Sample;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -4,28 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
 
-/** Third-party NBD clients. If a tool is missing, its test is skipped with a message. */
+/** Runs third-party NBD clients. */
 public final class NbdTools {
   private NbdTools() {}
-
-  public static void need(String... tools) {
-    for (String tool : tools) {
-      boolean there =
-          Stream.of(System.getenv("PATH").split(":"))
-              .anyMatch(directory -> Files.isExecutable(Path.of(directory, tool)));
-      if (!there) {
-        System.err.printf(
-            "SKIPPED: %s is not installed; deployment/test-tools.txt names its package%n", tool);
-      }
-      Assumptions.assumeTrue(there, tool);
-    }
-  }
 
   /** The result of a command. */
   public record Outcome(int exit, String text) {}

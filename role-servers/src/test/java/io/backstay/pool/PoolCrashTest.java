@@ -8,7 +8,6 @@ import io.backstay.seam.Directory;
 import io.backstay.twin.MemoryDisk;
 import io.backstay.twin.ProcessDiedError;
 import io.backstay.twin.Sample;
-import io.backstay.twin.Sampled;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -50,7 +49,6 @@ class PoolCrashTest {
   private final Set<Long> possibleNote = new HashSet<>();
   private long stamps;
 
-  @Sampled
   @ParameterizedTest
   @MethodSource("seeds")
   void powerFailuresAndLostDisksChangeNothingThatWasFlushed(long seed) throws Exception {

@@ -10,8 +10,6 @@ import io.backstay.model.Signed;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.storage.log.WaitingClient;
-import io.backstay.twin.Extra;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.util.Arrays;
@@ -26,7 +24,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A logged volume with a storage, a proxy and an archive: from a write to the restored data. */
-@Slow
 class ContinuousBackupTest {
   private static final int MIB = 1 << 20;
   private static final int BYTES = 8 * MIB;
@@ -114,7 +111,6 @@ class ContinuousBackupTest {
   }
 
   /** Rule X5. */
-  @Extra
   @Test
   void discardingTheLogRestartsABackupWhichKeepsItsValidData() throws Exception {
     source.fill();

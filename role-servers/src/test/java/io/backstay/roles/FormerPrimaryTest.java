@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.twin.Slow;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -15,7 +14,6 @@ import org.junit.jupiter.api.Timeout;
  * that no other archive has (rule R6).
  */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Slow
 class FormerPrimaryTest extends TwoArchives {
   @Test
   void thePreviousPrimaryKeepsItsOwnPointsAndGetsTheNewOnes() throws Exception {

@@ -47,17 +47,17 @@ class ScrubPaceTest {
   }
 
   private ScrubFacts facts() throws Exception {
-    return ScrubTest.facts(group.archive).scrub().orElseThrow();
+    return ScrubIT.facts(group.archive).scrub().orElseThrow();
   }
 
   @Test
   void aYoungArchiveReadsNothingAndAnOldOneSkipsHoles() throws Exception {
-    LoggedSource.await(() -> ScrubTest.facts(group.archive).scrub().isPresent());
+    LoggedSource.await(() -> ScrubIT.facts(group.archive).scrub().isPresent());
     assertThat(facts().isOverdue(time.now())).isFalse();
     assertThat(facts().isOverdue(time.now().plus(Duration.ofDays(15)))).isTrue();
     assertThat(clock.paused()).isZero();
 
-    ScrubTest.awaitPass(time, group.archive);
+    ScrubIT.awaitPass(time, group.archive);
     // At 4 MiB/s: one second for the data, and 1/16 second for each 16 GiB of holes.
     assertThat(clock.paused()).isBetween(Duration.ofSeconds(16), Duration.ofSeconds(18));
     assertThat(facts().damage()).isEmpty();
@@ -65,7 +65,7 @@ class ScrubPaceTest {
 
   @Test
   void aPassContinuesInTheMiddleOfAnImageAfterARestart() throws Exception {
-    LoggedSource.await(() -> ScrubTest.facts(group.archive).scrub().isPresent());
+    LoggedSource.await(() -> ScrubIT.facts(group.archive).scrub().isPresent());
     Instant before = facts().unreadSince();
     Semaphore held = new Semaphore(0);
     Semaphore released = new Semaphore(0);

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Rule N4. SimulatedFailuresTest covers a server whose disk fails. */
+/** Rule N4. SimulatedFailuresIT covers a server whose disk fails. */
 class OperatorKeysTest {
   @Test
   void aRemovedOperatorDoesNotComeBackIfTheFileIsLost() throws IOException {

@@ -3,7 +3,6 @@ package io.backstay.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.AppendFile;
-import io.backstay.twin.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -16,7 +15,6 @@ import org.junit.jupiter.api.Test;
  * Regression tests for bugs found by random simulations. Each has its own test, because a seed
  * produces a different sequence whenever the code changes.
  */
-@Slow
 class RegressionTest {
   private static void tell(long seed, Simulation.Story story) {
     Simulation.Result result = Simulation.tell(seed, story);

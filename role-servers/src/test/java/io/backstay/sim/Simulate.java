@@ -23,7 +23,7 @@ public final class Simulate {
         --seed S    the first seed. Default: 1. From 100000000 on, archives have pools of disks
         --log       simulate one logged volume instead of a group
         --flow      simulate a group with continuous backup
-        --short     with --flow: shorter simulations, as in ./backstay test
+        --short     with --flow: shorter simulations, as in the tests
         --verbose   show every step, and stack traces of failures
       examples:
         backstay simulate --flow --seeds 50

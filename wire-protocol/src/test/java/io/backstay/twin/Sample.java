@@ -3,67 +3,79 @@ package io.backstay.twin;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Random;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * Divides the cases or seeds of a {@link Sampled} test between the fixed set and the shares. The
- * result depends only on the arguments and the {@link Selection}.
+ * Chooses the cases or seeds of a test that has too many to run on every commit. The choice depends
+ * only on the arguments and on the properties {@code backstay.samples} and {@code backstay.seed}.
  */
 public final class Sample {
+  private static final int FULL_SEED_FACTOR = 13;
+
+  /** The values of {@code backstay.samples}, which the Maven profiles set. */
+  enum Size {
+    /** A fixed sample, for every commit. */
+    SMALL,
+    /** Every case and more seeds, for the system profile. */
+    FULL,
+    /** Every case, and campaigns that take hours. */
+    SOAK
+  }
+
   private Sample() {}
 
-  /** The seed of a test that needs only one. {@code -Dbackstay.seed=N} overrides it. */
+  private static Size size() {
+    return Size.valueOf(System.getProperty("backstay.samples", "small").toUpperCase(Locale.ROOT));
+  }
+
+  /** Whether campaigns run at their full length. */
+  public static boolean isSoak() {
+    return size() == Size.SOAK;
+  }
+
+  /** The seed of a test that needs only one: 1, or the value of {@code -Dbackstay.seed}. */
   public static long seed() {
     return Long.getLong("backstay.seed", 1);
   }
 
-  /** The fixed set gets {@code many} cases, and the shares divide the others among them. */
-  public static <T> List<T> of(List<T> cases, int many) {
-    return of(cases, many, _ -> false);
+  /** Returns {@code count} cases, or all of them in the system and soak profiles. */
+  public static <T> List<T> of(List<T> cases, int count) {
+    return of(cases, count, _ -> false);
   }
 
-  /** The fixed set gets the pinned cases, such as those that once failed, and {@code many} more. */
-  public static <T> List<T> of(List<T> cases, int many, Predicate<T> isPinned) {
-    return of(Selection.current(), cases, many, isPinned);
+  /** Also returns the pinned cases, such as those that once failed. */
+  public static <T> List<T> of(List<T> cases, int count, Predicate<T> isPinned) {
+    return of(size(), cases, count, isPinned);
   }
 
-  static <T> List<T> of(Selection selection, List<T> cases, int many, Predicate<T> isPinned) {
-    List<T> fixed = new ArrayList<>(cases.stream().filter(isPinned).toList());
+  static <T> List<T> of(Size size, List<T> cases, int count, Predicate<T> isPinned) {
+    if (size != Size.SMALL) return cases;
+    List<T> chosen = new ArrayList<>(cases.stream().filter(isPinned).toList());
     List<T> others = new ArrayList<>(cases.stream().filter(isPinned.negate()).toList());
     Collections.shuffle(others, new Random(1));
-    while (many-- > 0 && !others.isEmpty()) fixed.add(others.removeLast());
-    return switch (selection) {
-      case Selection.Fixed _ -> fixed;
-      // JUnit fails a parameterized test that has no cases.
-      case Selection.Named _ -> fixed.isEmpty() ? cases.stream().limit(1).toList() : fixed;
-      case Selection.All _ -> cases;
-      // Lists of different lengths start at different shares.
-      case Selection.Share share ->
-          IntStream.range(0, others.size())
-              .filter(i -> share.has(cases.size() + i))
-              .mapToObj(others::get)
-              .toList();
-    };
+    others.reversed().stream().limit(count).forEach(chosen::add);
+    return chosen;
   }
 
   /**
-   * The fixed set gets {@code many} seeds starting at {@code first}, and each share gets the same
-   * number of subsequent seeds. {@code --long} runs {@code manyIfLong}.
+   * Returns {@code count} consecutive seeds, more in the system profile, and {@code soakCount} in
+   * the soak profile. They start at {@code first}; {@code -Dbackstay.seed=N} selects the Nth such
+   * range instead.
    */
-  public static LongStream ofSeeds(long first, int many, int manyIfLong) {
-    if (Selection.isLong()) return LongStream.range(first, first + manyIfLong);
-    return ofSeeds(Selection.current(), first, many);
+  public static LongStream ofSeeds(long first, int count, int soakCount) {
+    return ofSeeds(size(), seed(), first, count, soakCount);
   }
 
-  static LongStream ofSeeds(Selection selection, long first, long many) {
-    return switch (selection) {
-      case Selection.Named _, Selection.Fixed _ -> LongStream.range(first, first + many);
-      case Selection.Share(int number) ->
-          LongStream.range(first + number * many, first + (number + 1) * many);
-      case Selection.All _ -> LongStream.range(first, first + (Selection.SHARES + 1) * many);
-    };
+  static LongStream ofSeeds(Size size, long range, long first, int count, int soakCount) {
+    int length =
+        switch (size) {
+          case SMALL -> count;
+          case FULL -> count * FULL_SEED_FACTOR;
+          case SOAK -> soakCount;
+        };
+    return LongStream.range(first + (range - 1) * length, first + range * length);
   }
 }

@@ -117,7 +117,7 @@ class HostileLogTest {
           new byte[random.nextInt(4) == 0 ? random.nextInt(sample.length) : sample.length];
       wlog.get(0, bytes);
       try {
-        WlogReaderTest.items(
+        WlogReaderIT.items(
             new WlogReader(
                 Channels.newChannel(new ByteArrayInputStream(bytes)),
                 Paddings.MAY_BE_EMPTY,

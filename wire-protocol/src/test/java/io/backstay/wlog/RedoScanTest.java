@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.twin.Slow;
+import io.backstay.twin.Sample;
 import io.backstay.wlog.PackReader.Paddings;
 import io.backstay.wlog.RedoScan.End;
 import io.backstay.wlog.RedoScan.TornPack;
@@ -15,9 +15,8 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-@Slow
 class RedoScanTest {
-  private static final int SEEDS = Boolean.getBoolean("backstay.long") ? 600 : 150;
+  private static final int SEEDS = Sample.isSoak() ? 600 : 150;
   private static final int SALT = 0x5eed;
 
   @Test

@@ -72,7 +72,7 @@ class WlogSamplesTest {
   }
 
   private static List<WlogItem> items(byte[] wlog) throws IOException {
-    return WlogReaderTest.items(reader(wlog));
+    return WlogReaderIT.items(reader(wlog));
   }
 
   private static WlogReader reader(byte[] wlog) {

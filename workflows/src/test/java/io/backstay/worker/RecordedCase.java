@@ -150,7 +150,7 @@ record RecordedCase(String name, List<Scenario> scenarios, Play play) {
   private static void cancelled(TestGroup group, Scenario scenario) throws Exception {
     group.servers.holdStill();
     Started started = group.begin(scenario.input());
-    // The test server loses a cancellation while a child starts: see RealTemporalTest.
+    // The test server loses a cancellation while a child starts: see RealTemporalIT.
     group.until(() ->
         isUnderWay(group.status(started))
             && group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));

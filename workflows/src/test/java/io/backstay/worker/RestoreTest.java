@@ -8,7 +8,6 @@ import io.backstay.model.Point;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.twin.Slow;
 import io.backstay.wire.Command;
 import io.backstay.workflow.DeletePoint;
 import io.backstay.workflow.Restore;
@@ -20,7 +19,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The Restore and VerifyRestore runs, which need a hold but no reservation (rules K2, X10). */
-@Slow
 class RestoreTest {
   private final TestGroup group = TestGroup.start();
 

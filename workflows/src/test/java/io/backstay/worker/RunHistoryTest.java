@@ -2,7 +2,6 @@ package io.backstay.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.twin.Sample;
-import io.backstay.twin.Sampled;
 import io.backstay.wire.Cbor;
 import io.temporal.common.WorkflowExecutionHistory;
 import io.temporal.testing.TestWorkflowEnvironment;
@@ -30,7 +29,7 @@ class RunHistoryTest {
           .resolve("workflows/src/test/resources/histories");
 
   private static final String RELEASE = System.getProperty("backstay.record", "");
-  private static final int IN_FIXED_SET = 10;
+  private static final int SAMPLE_SIZE = 10;
 
   private static final TestWorkflowEnvironment TEMPORAL = TestGroup.newTemporal();
   private static final Worker WORKER = worker();
@@ -55,7 +54,7 @@ class RunHistoryTest {
     }
   }
 
-  @ParameterizedTest(allowZeroInvocations = true)
+  @ParameterizedTest
   @MethodSource("histories")
   void aStoredHistoryReplays(Path file) throws Exception {
     WORKER.replayWorkflowExecution(WorkflowExecutionHistory.fromJson(Files.readString(file)));
@@ -73,10 +72,9 @@ class RunHistoryTest {
                             || !Scenario.WITH_CHILDREN.contains(scenario))
                     .map(scenario -> Arguments.of(one, scenario)))
             .toList();
-    return RELEASE.isEmpty() ? Sample.of(all, IN_FIXED_SET) : all;
+    return RELEASE.isEmpty() ? Sample.of(all, SAMPLE_SIZE) : all;
   }
 
-  @Sampled
   @ParameterizedTest
   @MethodSource("runs")
   void aRunReplays(RecordedCase recorded, Scenario scenario) throws Exception {

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
-import io.backstay.twin.Slow;
 import io.backstay.workflow.Synchronize;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -13,7 +12,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The Synchronize run (rule R5). */
-@Slow
 class SynchronizeRunsTest {
   private final TestGroup group = TestGroup.start();
 

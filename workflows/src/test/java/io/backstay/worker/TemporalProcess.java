@@ -44,15 +44,6 @@ final class TemporalProcess implements AutoCloseable {
     this.uiPort = uiPort;
   }
 
-  /** Built by deployment/temporal/install.sh; nothing is built here. */
-  static Optional<Path> binary() throws IOException, InterruptedException {
-    Path script =
-        Path.of(System.getProperty("backstay.root", ".."), "deployment/temporal/install.sh");
-    Process process = new ProcessBuilder(script.toString(), "--installed").start();
-    String path = new String(process.getInputStream().readAllBytes(), UTF_8).strip();
-    return process.waitFor() == 0 ? Optional.of(Path.of(path)) : Optional.empty();
-  }
-
   static TemporalProcess start(Path binary, Path directory) throws Exception {
     TemporalProcess server = new TemporalProcess(binary, directory, freePort(), freePort());
     server.configure();

@@ -2,6 +2,9 @@ package io.backstay.cli.demo;
 
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.command.Shell;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -12,28 +15,35 @@ import picocli.CommandLine.Option;
 @Command(
     name = "demo",
     description =
-        "Show what Backstay does. The demo starts a group, backs up a volume that contains a"
-            + " file system, kills the archive midway, then restores the volume and compares the"
-            + " data. Next, it destroys a file system on a logged volume and restores the volume to"
-            + " the moment before the damage. Finally, a schedule copies both volumes to a second"
-            + " archive. Everything is stopped at the end, unless you specify --keep. The first run"
-            + " installs a Temporal server.",
+        "Show what Backstay does, in a temporary group. First, the demo deletes files from a"
+            + " continuously backed-up volume and restores the second before. Then it kills a"
+            + " server during a backup, which resumes. Finally, it destroys an archive and recovers"
+            + " it. Every restore is compared byte for byte. The demo does not need root.",
     footer = {
       "  backstay demo",
       "  backstay demo --keep --dir /srv/demo",
-      "  backstay demo --plain"
+      "  backstay demo --image debian.img"
     })
 public final class DemoCommand implements Callable<Integer> {
+  /** Two local images, the logged volume, two volumes on each of two archives, and a restore. */
+  private static final int COPIES = 8;
+
   private final Shell shell;
   private final CommandRunner commands;
 
   @Option(
       names = "--keep",
-      description = "Leave the group running so that you can try more commands.")
+      description =
+          "Leave the group running so that you can try more commands. Builds the Temporal server if necessary.")
   private boolean keep;
 
-  @Option(names = "--plain", description = "Run only the plain volume part of the demo.")
-  private boolean plain;
+  @Option(
+      names = "--image",
+      paramLabel = "FILE",
+      description =
+          "Run on a copy of this raw disk image, which is only read. Needs free space for eight"
+              + " times the data in the image.")
+  private Optional<Path> image = Optional.empty();
 
   public DemoCommand(Shell shell, CommandRunner commands) {
     this.shell = shell;
@@ -44,12 +54,29 @@ public final class DemoCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     Narration narration = new Narration(shell);
     Optional<Path> wanted = shell.chosenDirectory();
-    try (DemoDirectory place = DemoDirectory.prepare(shell, wanted, keep, narration::step)) {
-      Demo.Proof proof =
-          new Demo(shell, commands, place, narration).run(plain ? Demo.Acts.PLAIN : Demo.Acts.ALL);
-      narration.end(proof, place);
-      shell.output().object(proof, () -> "");
+    Optional<DiskImage> source = source();
+    long dataBytes =
+        source.isPresent() ? (long) source.get().dataOffsets().size() * DiskImage.CHUNK_BYTES : 0;
+    DemoDirectory place =
+        DemoDirectory.prepare(shell, wanted, keep, COPIES * dataBytes, narration::step);
+    Demo.Result result;
+    try (place) {
+      result = new Demo(shell, commands, place, narration).run(source);
     }
+    narration.end(result, place.layout());
+    shell.output().object(result, () -> "");
     return 0;
+  }
+
+  private Optional<DiskImage> source() throws IOException, RefusedException {
+    if (image.isEmpty()) return Optional.empty();
+    DiskImage source = DiskImage.validated(image.get());
+    if (DemoDirectory.wouldDelete(source.path()))
+      throw DiskImage.unusable(
+          RefusalCode.UNSUPPORTED,
+          image.get(),
+          "it is in the directory of an interrupted demo, which this demo would delete",
+          "move the image elsewhere");
+    return Optional.of(source);
   }
 }

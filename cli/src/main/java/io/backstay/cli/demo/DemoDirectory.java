@@ -53,17 +53,26 @@ public final class DemoDirectory implements Closeable {
   }
 
   /**
-   * @param wanted a directory that is new, empty or left by an earlier demo; if absent, a temporary
-   *     directory is created
+   * @param wanted a directory that is new, empty or left by an interrupted demo; if absent, a
+   *     temporary directory is created
+   * @param extraBytes free space that is required in addition to that for a small group
    */
   public static DemoDirectory prepare(
-      Shell shell, Optional<Path> wanted, boolean keep, Consumer<String> say)
+      Shell shell, Optional<Path> wanted, boolean keep, long extraBytes, Consumer<String> say)
       throws IOException, InterruptedException, RefusedException {
     removeLeftovers(shell, say);
-    Path directory = wanted.isPresent() ? own(shell, wanted.get(), say) : fresh();
-    requireSpace(directory);
+    Path parent = wanted.isPresent() ? own(shell, wanted.get(), say) : temporary();
+    requireSpace(parent, BYTES_NEEDED + extraBytes);
+    Path directory = wanted.isPresent() ? parent : fresh();
     Files.writeString(directory.resolve(MARK), Long.toString(ProcessHandle.current().pid()));
     return new DemoDirectory(shell, directory, keep);
+  }
+
+  /** Whether {@link #prepare} could delete the file with this real path. */
+  static boolean wouldDelete(Path file) {
+    for (Path parent = file.getParent(); parent != null; parent = parent.getParent())
+      if (isLeftover(parent)) return true;
+    return false;
   }
 
   public Layout layout() {
@@ -102,7 +111,13 @@ public final class DemoDirectory implements Closeable {
       throws IOException, InterruptedException, RefusedException {
     Path directory = wanted.toAbsolutePath().normalize();
     if (Files.exists(directory.resolve(MARK))) {
-      say.accept("removing the files left by an earlier demo in " + directory);
+      if (!isLeftover(directory.toRealPath()))
+        throw new RefusedException(
+            Refusal.of(RefusalCode.NOT_EMPTY, "the directory belongs to another demo")
+                .attempted("run the demo in " + directory)
+                .found("a demo that is running, was kept, or belongs to another user")
+                .next("choose a new or empty directory"));
+      say.accept("removing the files left by an interrupted demo in " + directory);
       remove(shell, directory);
     }
     Files.createDirectories(directory);
@@ -116,13 +131,14 @@ public final class DemoDirectory implements Closeable {
             .next("choose a new or empty directory"));
   }
 
-  private static void requireSpace(Path directory) throws IOException, RefusedException {
+  private static void requireSpace(Path directory, long neededBytes)
+      throws IOException, RefusedException {
     long usable = Files.getFileStore(directory).getUsableSpace();
-    if (usable >= BYTES_NEEDED) return;
+    if (usable >= neededBytes) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.NO_SPACE, "there is not enough space for the demo")
             .attempted("run the demo in " + directory)
-            .found(Quantity.bytes(usable) + " free, needed " + Quantity.bytes(BYTES_NEEDED))
+            .found(Quantity.bytes(usable) + " free, needed " + Quantity.bytes(neededBytes))
             .next("choose another directory: backstay demo --dir DIRECTORY"));
   }
 
@@ -156,8 +172,12 @@ public final class DemoDirectory implements Closeable {
     try (DirectoryStream<Path> hosts = Files.newDirectoryStream(demo, GROUP + "*")) {
       for (Path host : hosts) new Group(new Layout(host), shell.launch(), shell.time()).kill();
     }
+    deleteTree(demo);
+  }
+
+  static void deleteTree(Path root) throws IOException {
     List<Path> all;
-    try (Stream<Path> walk = Files.walk(demo)) {
+    try (Stream<Path> walk = Files.walk(root)) {
       all = walk.sorted(Comparator.reverseOrder()).toList();
     }
     for (Path file : all) Files.deleteIfExists(file);

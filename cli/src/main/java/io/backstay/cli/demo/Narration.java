@@ -5,6 +5,7 @@ import io.backstay.cli.terminal.Progress;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.run.Meter;
 import io.backstay.client.run.RunProgress;
+import io.backstay.host.group.Layout;
 import io.backstay.seam.Time;
 import java.io.PrintStream;
 import java.util.Locale;
@@ -60,63 +61,47 @@ final class Narration {
     else if (seen.bytesTotal() > 0) detail(Progress.numbers(seen, meter));
   }
 
-  void end(Demo.Proof proof, DemoDirectory place) {
-    step(
-        "every byte was restored, even though the archive server was killed in the middle of"
-            + " each backup");
-    proof.continuous().ifPresent(this::tell);
-    String group = place.layout().directory().toString();
-    if (!place.kept()) {
-      detail("Nothing is left running. To keep the group and look around:");
-      detail("  backstay demo --keep");
-      return;
-    }
-    String volume = proof.plain().volume();
-    detail(
-        "The group is still running. Temporal web UI, with the runs of this demo: "
-            + proof.uiUrl());
-    proof
-        .secondCopy()
-        .ifPresent(copy ->
-            detail(
-                "The web UI also lets you view and pause the schedule '%s'."
-                    .formatted(copy.schedule())));
-    detail("Commands to try next:");
-    detail("  export BACKSTAY_DIR=" + group);
-    detail("  backstay status");
-    detail("  backstay run list");
-    detail("  backstay run show full-backup/" + volume);
-    detail("  backstay verify " + volume);
-    detail("  backstay backup full " + volume);
-    proof.continuous().ifPresent(this::tryNext);
-    if (proof.secondCopy().isPresent()) detail("  backstay schedule list");
-    detail("  backstay down && rm -r " + place.directory());
-    proof
-        .consoleUrl()
-        .ifPresent(url -> {
-          detail(
-              "To see all this in the web console, open this link within 5 minutes (for a new one: backstay console):");
-          detail("  " + url);
-        });
+  void heading(String text) {
+    to.printf("%n%s%n", text);
   }
 
-  private void tell(ContinuousAct.Proof proof) {
-    detail(
-        "%s: %d of %d letters were recovered %.1f s after the request, as they were %.2f s before the mistake"
-            .formatted(
-                proof.volume(),
-                proof.rowsBack(),
-                proof.rows(),
-                proof.exportedAfterSeconds(),
-                proof.gapSeconds()));
-  }
+  void end(Demo.Result result, Layout layout) {
+    heading("Every byte came back: after a mistake, a crash and the loss of an archive.");
+    if (result.kept())
+      to.printf(
+          """
 
-  private void tryNext(ContinuousAct.Proof proof) {
-    String volume = proof.volume();
-    detail("  backstay volume show " + volume);
-    detail("  backstay point list %s --last 10".formatted(volume));
-    detail("  backstay export %s --gid %d".formatted(volume, proof.gid()));
-    detail(
-        "  backstay restore %s --at '%s' --to /path/to/new-file".formatted(volume, proof.time()));
+          The group is still running. Commands to try:
+            export BACKSTAY_DIR=%s
+            backstay status
+            backstay point list %s
+            backstay run list
+            backstay down && rm -r %s && unset BACKSTAY_DIR
+          Web console (the link is valid for 5 minutes; for a new one: backstay console):
+            %s
+          Temporal's web UI, with the workflows of this demo:
+            %s
+          """,
+          layout.directory(),
+          ContinuousBackupDemo.VOLUME,
+          result.directory(),
+          result.consoleUrl().orElseThrow(),
+          result.uiUrl());
+    else
+      to.println(
+          "The demo's group has been removed. To keep it and look around: backstay demo --keep");
+    to.print(
+        """
+
+        To protect your own disk (in the source directory, type ./backstay):
+          backstay up
+          backstay volume add data --kind plain --device /path/to/disk.img
+          backstay backup full data
+          backstay policy add hourly --volumes data --every 1h --keep 14d
+        For continuous backup, add a logged volume, and mount it as docs/backing-up.md describes:
+          backstay volume add live --kind logged --size 10G
+          backstay backup full live
+        """);
+    to.flush();
   }
 }

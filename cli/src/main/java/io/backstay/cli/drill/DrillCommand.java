@@ -224,7 +224,7 @@ public final class DrillCommand extends ShellCommand {
   }
 
   private DemoDirectory place() throws Exception {
-    return DemoDirectory.prepare(shell, Optional.empty(), keep, shell.output()::say);
+    return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::say);
   }
 
   private Path report() {

@@ -15,9 +15,11 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Time;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -143,11 +145,29 @@ public class ScratchGroup {
    * @return the dead process
    */
   public ProcessIdentity kill(String server) throws InterruptedException {
-    ProcessIdentity process = process(server).orElseThrow();
+    return kill(server, process(server).orElseThrow());
+  }
+
+  private ProcessIdentity kill(String server, ProcessIdentity process) throws InterruptedException {
     new CrashLog(layout).forget(server);
     ProcessHandle.of(process.pid()).ifPresent(ProcessHandle::destroyForcibly);
     while (ProcessTable.ofThisMachine().alive(process)) time.sleep(LOOK_EVERY);
     return process;
+  }
+
+  /**
+   * Simulates the loss of a server's disk. The files are moved away before the process is killed,
+   * because the supervisor restarts it at once.
+   *
+   * @return the directory that now holds the files
+   */
+  public Path loseServer(String server) throws IOException, InterruptedException {
+    Path lost =
+        Files.move(layout.serverDirectory(server), directory().resolveSibling("lost-" + server));
+    // The server may already have noticed the loss and exited.
+    Optional<ProcessIdentity> process = process(server);
+    if (process.isPresent()) kill(server, process.get());
+    return lost;
   }
 
   /**
@@ -158,19 +178,31 @@ public class ScratchGroup {
    */
   public void awaitFindings(String expected, Predicate<List<String>> isExpected)
       throws InterruptedException, RefusedException {
+    await("'backstay doctor' to report " + expected, this::findings, isExpected);
+  }
+
+  /** Reads some state of the group. */
+  public interface Query<T> {
+    T get() throws RefusedException;
+  }
+
+  /**
+   * Polls until the query returns an expected value.
+   *
+   * @throws RefusedException after two minutes, with the last value
+   */
+  public <T> void await(String description, Query<T> query, Predicate<T> isExpected)
+      throws InterruptedException, RefusedException {
     long until = time.nanos() + FOUND_WITHIN.toNanos();
-    List<String> found = findings();
-    while (!isExpected.test(found)) {
+    for (T found = query.get(); !isExpected.test(found); found = query.get()) {
       if (time.nanos() > until)
         throw new RefusedException(
             Refusal.of(
-                    RefusalCode.VERIFICATION_FAILED,
-                    "'backstay doctor' does not report the expected state")
-                .attempted("wait for %s in %s".formatted(expected, directory()))
+                    RefusalCode.VERIFICATION_FAILED, "the group did not reach the expected state")
+                .attempted("wait for %s in %s".formatted(description, directory()))
                 .found(found.toString())
                 .next("report this as a bug"));
       time.sleep(ASK_EVERY);
-      found = findings();
     }
   }
 

@@ -1,7 +1,8 @@
 package io.backstay.cli.training;
 
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.harness.ScratchGroup;
+import io.backstay.cli.harness.TemporalTestServer;
 import io.backstay.cli.process.LogSetup;
 import io.backstay.cli.process.RoleProcess;
 import io.backstay.client.run.Approval;
@@ -10,29 +11,22 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Setup;
-import io.backstay.host.group.TemporalServer;
 import io.backstay.model.PathPermission;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.seam.Time;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Cbor;
-import io.backstay.worker.TemporalAccess;
-import io.grpc.Server;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 
 /**
  * Starts all servers in one process and sends them requests. The launcher runs it once after a
@@ -40,7 +34,6 @@ import java.util.stream.Stream;
  * discarded.
  */
 public final class Training {
-  private static final Duration SETTLE = Duration.ofSeconds(2);
 
   /** Each kind has its own class cache, so that servers do not map the worker's classes. */
   public enum Kind {
@@ -54,23 +47,6 @@ public final class Training {
       return switch (this) {
         case SERVERS -> servers;
         case COMMANDS -> Stream.concat(servers.stream(), Stream.of(Role.WORKER)).toList();
-      };
-    }
-
-    private List<String> commands() {
-      return switch (this) {
-        case SERVERS -> List.of("status");
-        case COMMANDS ->
-            List.of(
-                "status",
-                "status -o json",
-                "volume list",
-                "point list v -o json",
-                "run list -o json",
-                "volume add v --kind plain --device /dev/null",
-                "backup full v",
-                "backup full v -o json",
-                "restore v --to /dev/null");
       };
     }
   }
@@ -89,15 +65,13 @@ public final class Training {
     Path directory = Files.createTempDirectory("backstay-training-");
     try {
       LogSetup.asServer(Optional.of(directory.resolve("log").toString()));
+      // Initializes logging before several servers try to at once.
+      LoggerFactory.getLogger(Training.class).info("training the cache for {}", kind);
       Layout layout = new Layout(directory.resolve("group"));
-      GroupFile group = new Setup(layout, time).make(GroupOptions.DEFAULT);
-      Optional<Server> temporal =
-          kind == Kind.COMMANDS ? Optional.of(temporal(layout, group)) : Optional.empty();
-      for (Role role : kind.roles()) serve(layout, group.servers(role).getFirst().name());
-      time.sleep(SETTLE);
-      if (kind == Kind.SERVERS) moveBytes(layout, group, directory);
-      for (String line : kind.commands()) commands.run(shell(layout), line.split(" "));
-      temporal.ifPresent(Server::shutdownNow);
+      switch (kind) {
+        case SERVERS -> trainServers(layout, directory.resolve("source.img"));
+        case COMMANDS -> trainCommands(layout, directory.resolve("source.img"));
+      }
     } finally {
       // Servers must stop before their files are deleted.
       servers.forEach(Thread::interrupt);
@@ -106,27 +80,41 @@ public final class Training {
     }
   }
 
-  private void moveBytes(Layout layout, GroupFile group, Path directory)
+  private void trainServers(Layout layout, Path source)
       throws IOException, InterruptedException, RefusedException {
-    Path source = directory.resolve("source.img");
+    GroupFile group = new Setup(layout, time).make(GroupOptions.DEFAULT);
     try (GroupConnection connection = new GroupConnection(layout, time)) {
-      TrainingGroup servers = new TrainingGroup(group, connection.servers(group), time);
-      servers.begin();
+      TrainingGroup servers = start(layout, group, connection);
       String place = PathPermission.place(group.node(), source.toString());
       new Approval(connection.client(group).connection())
           .permitPaths(TrainingVolume.NAME, List.of(place));
       new TrainingVolume(servers, source, layout.restores()).use();
       new TrainingLog(servers).use();
     }
+    new ScratchGroup(commands, Map.of(), layout.directory(), time).run("status");
   }
 
-  private static Server temporal(Layout layout, GroupFile group) throws IOException {
-    String address = group.temporal().address();
-    int port = Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
-    return TemporalAccess.closedServer(port, TemporalServer.identity(layout))
-        .addService(new TrainingTemporal())
-        .build()
-        .start();
+  private void trainCommands(Layout layout, Path source)
+      throws IOException, InterruptedException, RefusedException {
+    Files.write(source, new byte[1 << 20]);
+    try (var _ = TemporalTestServer.createGroup(layout, GroupOptions.DEFAULT, time);
+        GroupConnection connection = new GroupConnection(layout, time)) {
+      start(layout, GroupFile.read(layout), connection);
+      ScratchGroup group = new ScratchGroup(commands, Map.of(), layout.directory(), time);
+      group.succeed("volume", "add", "v", "--kind", "plain", "--device", source.toString());
+      group.run("backup", "full", "v");
+      group.succeed("restore", "v", "--to", source + ".restored");
+      for (String line : List.of("status", "status -o json", "doctor", "point list v", "run list"))
+        group.run(line.split(" "));
+    }
+  }
+
+  private TrainingGroup start(Layout layout, GroupFile group, GroupConnection connection)
+      throws IOException, InterruptedException, RefusedException {
+    for (Role role : kind.roles()) serve(layout, group.servers(role).getFirst().name());
+    TrainingGroup started = new TrainingGroup(group, connection.servers(group), time);
+    started.begin();
+    return started;
   }
 
   private void serve(Layout layout, String name) throws IOException {
@@ -143,17 +131,6 @@ public final class Training {
     } catch (InterruptedException e) {
       // Expected: the server was told to stop.
     }
-  }
-
-  private Shell shell(Layout layout) {
-    PrintStream nowhere =
-        new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
-    return new Shell(
-        new ByteArrayInputStream(new byte[0]),
-        nowhere,
-        nowhere,
-        Map.of("BACKSTAY_DIR", layout.directory().toString()),
-        time);
   }
 
   private static void delete(Path directory) throws IOException {

@@ -18,10 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
-/**
- * Trains the JVM by writing, reading and archiving a logged volume, so that a restarted storage
- * server is already fast when its clients reconnect.
- */
+/** Writes, reads and archives a logged volume. */
 final class TrainingLog {
   private static final String NAME = "logged";
   private static final int BLOCK = 4096;
@@ -30,12 +27,7 @@ final class TrainingLog {
   private static final long LOG_BYTES = 128L * MIB;
   private static final long TAIL_BYTES = 16L * MIB;
 
-  /** Enough requests for the JVM to treat the request path as hot. */
-  private static final int BURSTS = 1200;
-
   private static final int DEPTH = 16;
-  private static final int FLUSHES = 1500;
-  private static final int LARGE = 48;
 
   private final TrainingGroup group;
   private final SplittableRandom random = new SplittableRandom(2);
@@ -62,28 +54,15 @@ final class TrainingLog {
   }
 
   private void writeAndRead(NbdClient client) throws IOException {
-    byte[] large = new byte[MIB];
-    random.nextBytes(large);
-    for (int i = 0; i < LARGE; i++) client.write(large, i * (long) MIB);
-    byte[] block = new byte[BLOCK];
-    for (int i = 0; i < BURSTS; i++) {
-      random.nextBytes(block);
-      client.write(block, places());
-      client.read(BLOCK, places());
-    }
-    for (int i = 0; i < FLUSHES; i++) {
-      client.write(block, place());
+    for (int bytes : List.of(BLOCK, MIB)) {
+      byte[] data = new byte[bytes];
+      random.nextBytes(data);
+      long[] offsets =
+          random.longs(DEPTH, 0, SIZE_BYTES / bytes).map(index -> index * bytes).toArray();
+      client.write(data, offsets);
       client.flush();
+      client.read(bytes, offsets);
     }
-    for (int i = 0; i < LARGE; i++) client.read(MIB, i * (long) MIB);
-  }
-
-  private long[] places() {
-    return random.longs(DEPTH, 0, SIZE_BYTES / BLOCK).map(block -> block * BLOCK).toArray();
-  }
-
-  private long place() {
-    return random.nextLong(SIZE_BYTES / BLOCK) * BLOCK;
   }
 
   private SocketAddress socket(String storage)

@@ -16,30 +16,24 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 
 /**
- * Backs up, verifies and restores a volume. The JVM records which code is hot, so that later
- * processes compile it at once (JEP 515).
+ * Backs up, verifies and restores a volume.
  *
  * @param restores a directory that restores can write to without a grant
  */
 record TrainingVolume(TrainingGroup group, Path source, Path restores) {
   static final String NAME = "plain";
   private static final int MIB = 1 << 20;
-  private static final int SIZE_MIB = 48;
-
-  /** Enough rounds for the JVM to treat each inner loop as hot. */
-  private static final int ROUNDS = 5;
+  private static final int SIZE_MIB = 4;
 
   void use() throws IOException, InterruptedException, RefusedException {
     fill();
     String storage = group.only(Role.STORAGE);
     ServerRecord archive = group.archive();
     long epoch = group.add(record(storage, archive.name()));
-    for (int round = 0; round < ROUNDS; round++) {
-      Work backup = new Work.FullBackup(archive.name(), archive.address(), 0);
-      group.carryOut(storage, NAME, "backup-" + round, epoch, backup);
-      group.carryOut(archive.name(), NAME, "verify-" + round, 0, new Work.Verify(round, 0));
-      group.carryOut(archive.name(), NAME, "restore-" + round, 0, restore(round));
-    }
+    Work backup = new Work.FullBackup(archive.name(), archive.address(), 0);
+    group.carryOut(storage, NAME, "backup", epoch, backup);
+    group.carryOut(archive.name(), NAME, "verify", 0, new Work.Verify(0, 0));
+    group.carryOut(archive.name(), NAME, "restore", 0, restore());
   }
 
   private void fill() throws IOException {
@@ -68,12 +62,12 @@ record TrainingVolume(TrainingGroup group, Path source, Path restores) {
         .build();
   }
 
-  private Work restore(int round) {
+  private Work restore() {
     return new Work.Restore(
-        round,
+        0,
         group.node(),
         Optional.empty(),
-        restores.resolve("restored-" + round).toString(),
+        restores.resolve("restored").toString(),
         Work.Overwrite.ONLY_EMPTY,
         0,
         Optional.empty());

@@ -2,7 +2,6 @@ package io.backstay.cli.administration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.cli.terminal.Schema;
 import io.backstay.client.status.Health;
 import io.backstay.client.status.Health.Level;
 import io.backstay.client.status.StatusReport;
@@ -11,6 +10,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
 import io.backstay.recovery.Way;
+import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
 import java.time.Instant;

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Schema;
 import io.backstay.client.connection.WaitingFor;
 import io.backstay.client.status.CurrentOperation;
 import io.backstay.client.status.Hops;
@@ -23,6 +22,7 @@ import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.policy.VolumeSettings;
 import io.backstay.recovery.Way;
+import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Protocol;
 import io.backstay.wire.Recoverable;

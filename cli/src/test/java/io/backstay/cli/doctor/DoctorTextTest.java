@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.terminal.Quantity;
-import io.backstay.cli.terminal.Schema;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
@@ -12,6 +11,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.Step;
 import io.backstay.recovery.Way;
+import io.backstay.twin.Schema;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.CommandLines;
 import io.backstay.cli.harness.Answer;
 import io.backstay.nbd.NbdTools;
+import io.backstay.twin.Prerequisites;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.net.URI;
@@ -51,7 +52,7 @@ final class DqliteCluster implements AutoCloseable {
   private int recoveries;
 
   DqliteCluster(Path directory, int nodes) throws Exception {
-    NbdTools.need("dqlite-demo", "dqlite");
+    Prerequisites.requirePrograms("dqlite-demo", "dqlite");
     this.directory = directory;
     long pid = ProcessHandle.current().pid();
     this.network = "127.%d.%d".formatted(10 + pid % 200, 1 + System.nanoTime() / 1000 % 250);

@@ -219,7 +219,18 @@ public final class TemporalServer {
                     + ", or use your own Temporal server: backstay up --temporal HOST:PORT"));
   }
 
-  private String install() throws RefusedException, IOException, InterruptedException {
+  /** Whether {@link #require} would find a server without building one. */
+  public boolean isInstalled() throws IOException, InterruptedException {
+    try {
+      install("--installed");
+      return true;
+    } catch (RefusedException e) {
+      return false;
+    }
+  }
+
+  private String install(String... options)
+      throws RefusedException, IOException, InterruptedException {
     String own = System.getenv("BACKSTAY_TEMPORAL");
     Optional<Path> script = installer();
     if (script.isEmpty()) {
@@ -230,6 +241,7 @@ public final class TemporalServer {
         new ProcessBuilder(script.get().toString())
             .redirectInput(new java.io.File("/dev/null"))
             .redirectError(ProcessBuilder.Redirect.INHERIT);
+    builder.command().addAll(List.of(options));
     builder.environment().put("BACKSTAY_DIR", layout.directory().toString());
     builder
         .environment()

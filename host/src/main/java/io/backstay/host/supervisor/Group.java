@@ -352,16 +352,6 @@ public final class Group {
     return stopped;
   }
 
-  /**
-   * Finds or builds the Temporal server that {@link #up} starts.
-   *
-   * @throws RefusedException {@code unreachable} if there is none
-   */
-  public void requireTemporal() throws IOException, InterruptedException, RefusedException {
-    layout.make();
-    new TemporalServer(layout, launch).require();
-  }
-
   private DirectoryLock takeChange(Consumer<String> say)
       throws IOException, InterruptedException, RefusedException {
     long deadline = time.nanos() + CHANGE_MAX.toNanos();

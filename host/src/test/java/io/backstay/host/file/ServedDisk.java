@@ -14,7 +14,7 @@ final class ServedDisk implements AutoCloseable {
   final FileSystems.Disk files;
   private final Process server;
 
-  /** Never starts an appliance, which would take too long for the fixed set. */
+  /** Never starts an appliance, which would take too long for these tests. */
   ServedDisk(Path disk) throws Exception {
     this(disk, new GuestFileSystems(new Tools(System.getenv("PATH")), Time.system(), "test", 0));
   }

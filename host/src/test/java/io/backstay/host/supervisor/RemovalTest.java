@@ -12,7 +12,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.seam.Time;
-import io.backstay.twin.Slow;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A server on this host leaves the group (rule R9). */
-@Slow
 class RemovalTest {
   @TempDir private Path directory;
   private Layout layout;

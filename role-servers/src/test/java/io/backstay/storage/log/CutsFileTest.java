@@ -9,7 +9,6 @@ import io.backstay.seam.AppendFile;
 import io.backstay.seam.Directory;
 import io.backstay.storage.log.Cuts.Wanted;
 import io.backstay.twin.MemoryDisk;
-import io.backstay.twin.Slow;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -22,7 +21,6 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-@Slow
 class CutsFileTest {
   private static final Instant NOON = Instant.parse("2026-03-01T12:00:00Z");
 

@@ -1,0 +1,100 @@
+package io.backstay.cli.demo;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** Writes files to a logged volume, deletes them, and restores the second before the deletion. */
+record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
+  static final String VOLUME = "live";
+
+  /**
+   * The files that were recovered from continuous backup.
+   *
+   * @param files number of files that were deleted, recovered and compared
+   * @param requestedTime one second before the deletion
+   * @param gid the restore point for that time
+   */
+  record Result(String volume, int files, Instant requestedTime, long gid) {}
+
+  /** Saves the disk as it was before the deletion to {@code intactCopy}. */
+  Result run(Path intactCopy) throws IOException, InterruptedException, RefusedException {
+    Narration narration = demo.narration();
+    ImageMirror mirror = protect();
+
+    Map<String, byte[]> written = DemoFiles.generate();
+    narration.step("writing %d files to %s".formatted(written.size(), files.location()));
+    files.write(disk, written);
+    mirror.sync();
+    Instant synced = demo.time().now();
+    DiskImage intact = disk.copyTo(intactCopy);
+    awaitArchived(synced);
+    narration.detail("the archive has received them, without any backup command");
+
+    Instant before = demo.time().now().truncatedTo(ChronoUnit.MILLIS);
+    demo.time().sleep(Duration.ofSeconds(1));
+    narration.step("oops: deleting all of them");
+    files.delete(disk, written.keySet());
+    mirror.sync();
+    awaitArchived(demo.time().now());
+    requireFiles(Map.of(), disk);
+
+    narration.step("going back to the second before");
+    long gid = demo.restoreAndCompare(intact, VOLUME, "--at", before.toString());
+    requireFiles(written, demo.restored());
+    narration.detail("all %d files are back, and their contents match".formatted(written.size()));
+    return new Result(VOLUME, written.size(), before, gid);
+  }
+
+  private ImageMirror protect() throws IOException, RefusedException {
+    demo.command(
+        "volume",
+        "add",
+        VOLUME,
+        "--kind",
+        "logged",
+        "--size",
+        (disk.sizeBytes() >> 20) + "M",
+        "--archive",
+        DemoGroup.PRIMARY + "," + DemoGroup.REPLICA,
+        "--cut-interval",
+        "1s");
+    demo.narration().detail("copying the disk to this volume, over NBD");
+    ImageMirror mirror = new ImageMirror(disk, VOLUME, status().path("nbdUri").asText());
+    mirror.sync();
+    demo.command("backup", "full", VOLUME);
+    demo.narration().detail("from now on, every write is backed up");
+    return mirror;
+  }
+
+  private void awaitArchived(Instant moment) throws InterruptedException, RefusedException {
+    demo.group()
+        .await(
+            "the writes to reach the archive",
+            () -> status().path("upToDateAt"),
+            time -> time.isTextual() && !Instant.parse(time.asText()).isBefore(moment));
+  }
+
+  private JsonNode status() throws RefusedException {
+    return demo.group().succeed("volume", "show", VOLUME).path("volume");
+  }
+
+  private void requireFiles(Map<String, byte[]> expected, DiskImage image)
+      throws IOException, InterruptedException, RefusedException {
+    Map<String, byte[]> found = files.read(image);
+    Set<String> different = new TreeSet<>(expected.keySet());
+    different.addAll(found.keySet());
+    different.removeIf(name -> Arrays.equals(expected.get(name), found.get(name)));
+    if (!different.isEmpty())
+      throw DemoGroup.failed(
+          "the files in %s are not as expected".formatted(image.path()), different.toString());
+  }
+}

@@ -1,0 +1,56 @@
+package io.backstay.cli.harness;
+
+import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.Layout;
+import io.backstay.host.group.Setup;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import io.backstay.worker.TemporalAccess;
+import io.grpc.Server;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.temporal.internal.testservice.GRPCServerHelper;
+import io.temporal.internal.testservice.TestServicesStarter;
+import java.io.Closeable;
+import java.io.IOException;
+
+/**
+ * Runs the test server of Temporal's Java SDK in this process. It persists nothing and has no web
+ * UI and no schedules, so it suits only a group that ends with this process. Only operators and
+ * workers of the group can connect (rule U1).
+ */
+public final class TemporalTestServer implements Closeable {
+  /** Uses real time; by default, the test server skips over waits. */
+  private static final boolean REAL_TIME = true;
+
+  private final Server server;
+
+  private TemporalTestServer(Server server) {
+    this.server = server;
+  }
+
+  /** Creates the files of a new group that uses a test server, and starts only that server. */
+  public static TemporalTestServer createGroup(Layout layout, GroupOptions options, Time time)
+      throws IOException, RefusedException {
+    layout.make();
+    try (Setup setup = new Setup(layout, time)) {
+      return setup.makeAround(options, TemporalTestServer::start);
+    }
+  }
+
+  private static TemporalTestServer start(String address, TemporalAccess.Member identity)
+      throws IOException {
+    TestServicesStarter services = new TestServicesStarter(REAL_TIME, 0);
+    int port = Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
+    NettyServerBuilder builder = TemporalAccess.closedServer(port, identity);
+    GRPCServerHelper.registerServicesAndHealthChecks(services.getServices(), builder);
+    return new TemporalTestServer(builder.build().start());
+  }
+
+  /**
+   * The services stay open, because cancelled long polls use their executors after this returns.
+   */
+  @Override
+  public void close() {
+    server.shutdownNow();
+  }
+}

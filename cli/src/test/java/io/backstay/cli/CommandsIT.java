@@ -1,0 +1,548 @@
+package io.backstay.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.host.connection.GroupConnection;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.Launch;
+import io.backstay.model.VolumeKind;
+import io.backstay.seam.Time;
+import io.backstay.twin.Await;
+import io.backstay.twin.Prerequisites;
+import io.backstay.twin.Schema;
+import io.backstay.wire.Cbor;
+import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.Restore;
+import io.backstay.workflow.RunInput;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs every command against one group of real processes, in this order. Answers must match their
+ * schemas.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(OrderAnnotation.class)
+class CommandsIT {
+  private static final int SIZE_BYTES = 24 << 20;
+
+  @TempDir static Path directory;
+  @AutoClose private LiveGroup group;
+  private Path source;
+  private Path target;
+
+  @BeforeAll
+  void begin() throws Exception {
+    Prerequisites.requireTemporal();
+    source = directory.resolve("vol0.img");
+    target = directory.resolve("restored.img");
+    writeRandom(source);
+    group = new LiveGroup(directory.resolve("group"));
+    group.up();
+  }
+
+  private static void writeRandom(Path file) throws Exception {
+    Random random = new Random(7);
+    byte[] piece = new byte[1 << 20];
+    try (OutputStream out = Files.newOutputStream(file)) {
+      for (int i = 0; i < SIZE_BYTES / piece.length; i++) {
+        random.nextBytes(piece);
+        out.write(piece);
+      }
+    }
+  }
+
+  @Test
+  @Order(1)
+  void aVolumeIsAdded() {
+    JsonNode added =
+        group
+            .backstay("volume", "add", "vol0", "--kind", "plain", "--device", source.toString())
+            .fitting("volume-add");
+    assertThat(added.path("sizeBytes").asLong()).isEqualTo(SIZE_BYTES);
+    JsonNode listed = group.backstay("volume", "list").fitting("volume-list");
+    assertThat(listed.path(0).path("name").asText()).isEqualTo("vol0");
+    assertThat(listed.path(0).path("newestRestorable").isNull()).isTrue();
+  }
+
+  /** Rule R7: labels survive another {@code up}, which knows only the labels of new servers. */
+  @Test
+  @Order(2)
+  void aServerKeepsItsLabels() {
+    group.backstay("server", "set", "a0", "--label", "rack=r1").fitting("server-set");
+    group.up();
+    JsonNode servers = group.backstay("server", "list").fitting("server-list");
+    assertThat(servers)
+        .filteredOn(server -> server.path("name").asText().equals("a0"))
+        .singleElement()
+        .satisfies(a0 -> {
+          assertThat(a0.path("labels").path("rack").asText()).isEqualTo("r1");
+          assertThat(a0.path("volumes").path(0).asText()).isEqualTo("vol0");
+        });
+    LiveGroup.Ran refused =
+        group.backstay(
+            ("volume add vol1 --copies 2 --spread rack --kind plain --device " + source)
+                .split(" "));
+    assertThat(refused.exit()).isEqualTo(4);
+    assertThat(refused.error().path("code").asText()).isEqualTo("too-few-archives");
+
+    JsonNode log = group.backstay("log", "--last", "3").fitting("log"); // rule N7
+    assertThat(log.findValuesAsText("exit")).containsExactly("0", "0", "4");
+    assertThat(log.path(0).path("command").asText()).contains("server set a0 --label rack=r1");
+    assertThat(log.path(0).path("user").asText()).isNotEmpty();
+  }
+
+  @Test
+  @Order(2)
+  void anotherOperatorRunsCommandsFromADirectoryWithoutServers() {
+    Path alice = directory.resolve("alice");
+    group.backstay("operator", "add", "alice", "--to", alice.toString()).fitting("operator-add");
+    LiveGroup hers = new LiveGroup(alice);
+    assertThat(hers.backstay("volume", "list").fitting("volume-list")).hasSize(1);
+    assertThat(hers.backstay("up").exit()).as("nothing to start").isEqualTo(4);
+    assertThat(group.backstay("operator", "list").fitting("operator-list")).hasSize(2);
+    group.backstay("operator", "remove", "alice").fitting("operator-remove");
+    assertThat(hers.backstay("server", "restart", "a0", "--yes").exit()).isNotZero();
+  }
+
+  @Test
+  @Order(2)
+  void missingObjectsAreReportedAsNotFound() {
+    assertThat(group.backstay("point", "list", "nothing").exit()).isEqualTo(6);
+    assertThat(group.backstay("volume", "show", "nothing").exit()).isEqualTo(6);
+    assertThat(group.backstay("run", "show", "full-backup/nothing").exit()).isEqualTo(6);
+    LiveGroup.Ran backup = group.backstay("backup", "full", "nothing");
+    assertThat(backup.exit()).isEqualTo(6);
+    assertThat(backup.error().path("code").asText()).isEqualTo("unknown-volume");
+    assertThat(Schema.of("error").misfits(error(backup))).isEmpty();
+  }
+
+  private static JsonNode error(LiveGroup.Ran ran) {
+    return Cbor.json().createObjectNode().set("error", ran.error());
+  }
+
+  @Test
+  @Order(3)
+  void aDetachedBackupIsListedRefusesOtherInputAndCanBeCancelled() {
+    JsonNode detached =
+        group
+            .backstay("backup", "full", "vol0", "--rate-limit", "2MiB/s", "--detach")
+            .fitting("detached");
+    assertThat(detached.path("workflowId").asText()).isEqualTo("full-backup/vol0");
+    Await.until("something is durable", () -> durableBytes() > 0);
+
+    JsonNode attached =
+        group
+            .backstay("backup", "full", "vol0", "--rate-limit", "2MiB/s", "--detach")
+            .fitting("detached");
+    assertThat(attached.path("how").asText()).as("rule K2").isEqualTo("ATTACHED");
+    LiveGroup.Ran other = group.backstay("backup", "full", "vol0", "--detach");
+    assertThat(other.exit()).as("rule K2").isEqualTo(7);
+    assertThat(other.error().path("code").asText()).isEqualTo("already-running");
+
+    JsonNode open = group.backstay("run", "list", "--open").fitting("run-list");
+    assertThat(open).hasSize(1);
+    JsonNode cancelled = group.backstay("run", "cancel", "full-backup/vol0").fitting("run-cancel");
+    assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
+    assertThat(group.backstay("run", "wait", "full-backup/vol0").exit()).isEqualTo(5);
+  }
+
+  private long durableBytes() {
+    return group
+        .backstay("run", "show", "full-backup/vol0")
+        .fitting("run-show")
+        .path("progress")
+        .path("bytesDone")
+        .asLong();
+  }
+
+  @Test
+  @Order(4)
+  void ctrlCDetachesAndTheRunContinues() throws Exception {
+    // Background jobs of a shell, and their child processes, ignore Ctrl-C.
+    List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
+    command.addAll(Launch.asThisProcess().backstay());
+    command.addAll(List.of("backup", "full", "vol0", "--rate-limit", "2MiB/s"));
+    command.addAll(List.of("--dir", group.directory().toString()));
+    Path said = directory.resolve("detached.err");
+    Process backup =
+        new ProcessBuilder(command)
+            .redirectOutput(directory.resolve("detached.out").toFile())
+            .redirectError(said.toFile())
+            .start();
+    Await.until("it follows the run", () -> read(said).contains("started"));
+    new ProcessBuilder("kill", "-INT", Long.toString(backup.pid())).start().waitFor();
+    assertThat(backup.waitFor()).isEqualTo(130);
+    assertThat(read(said)).contains("backstay run wait full-backup/vol0");
+    assertThat(group.backstay("run", "list", "--open").fitting("run-list")).hasSize(1);
+    group.backstay("run", "cancel", "full-backup/vol0").fitting("run-cancel");
+  }
+
+  private static String read(Path file) {
+    try {
+      return Files.readString(file);
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  @Test
+  @Order(5)
+  void aBackupCreatesAPoint() {
+    JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
+    JsonNode points = group.backstay("point", "list", "vol0").fitting("point-list");
+    assertThat(points).hasSize(1);
+    assertThat(points.path(0).path("gid")).isEqualTo(backup.path("gid"));
+    JsonNode status = group.status().path("volumes").path(0);
+    assertThat(status.path("newestRestorable").path("gid")).isEqualTo(backup.path("gid"));
+    assertThat(group.backstay("point", "list", "vol0", "--snapshots").fitting("point-list"))
+        .hasSize(1);
+    group.backstay("volume", "show", "vol0").fitting("volume-show");
+    JsonNode shown = group.backstay("run", "show", "full-backup/vol0").fitting("run-show");
+    assertThat(shown.path("result").path("gid")).isEqualTo(backup.path("gid"));
+    JsonNode cancelled = shown.path("earlier").path(0);
+    assertThat(cancelled.path("state").asText()).isEqualTo("CANCELLED");
+    String run = cancelled.path("runId").asText();
+    assertThat(
+            group
+                .backstay("run", "show", "full-backup/vol0", "--run", run)
+                .fitting("run-show")
+                .path("runId")
+                .asText())
+        .isEqualTo(run);
+  }
+
+  @Test
+  @Order(6)
+  void aRestoreGivesTheSameBytesAndDoesNotOverwrite() throws Exception {
+    assertThat(whatARestoreWouldDo().path("target").asText()).isEqualTo("ABSENT");
+    assertThat(target).doesNotExist();
+    JsonNode restored =
+        group.backstay("restore", "vol0", "--to", target.toString()).fitting("restore");
+    assertThat(restored.path("path").asText()).isEqualTo(target.toString());
+    assertThat(Files.mismatch(source, target)).isEqualTo(-1);
+
+    assertThat(whatARestoreWouldDo().path("needsOverwrite").asBoolean()).isTrue();
+    LiveGroup.Ran again =
+        group.backstay("restore", "vol0", "--rate-limit", "1GiB/s", "--to", target.toString());
+    assertThat(again.exit()).as("rule K6").isEqualTo(4);
+    assertThat(again.error().path("code").asText()).isEqualTo("not-empty");
+    LiveGroup.Ran asked =
+        group.backstay("restore", "vol0", "--overwrite", "--to", target.toString());
+    assertThat(asked.exit()).as("rule K5: nobody confirmed").isEqualTo(12);
+
+    Files.write(target, new byte[SIZE_BYTES]);
+    group
+        .backstay("restore", "vol0", "--overwrite", "--yes", "--to", target.toString())
+        .fitting("restore");
+    assertThat(Files.mismatch(source, target)).isEqualTo(-1);
+  }
+
+  private JsonNode whatARestoreWouldDo() {
+    return group
+        .backstay("restore", "vol0", "--dry-run", "--to", target.toString())
+        .fitting("restore-dry-run");
+  }
+
+  @Test
+  @Order(7)
+  void aPointIsVerified() {
+    JsonNode verified = group.backstay("verify", "vol0").fitting("verify");
+    assertThat(verified.path("bytesCompared").asLong()).isEqualTo(SIZE_BYTES);
+  }
+
+  /** Rule P17. */
+  @Test
+  @Order(7)
+  void aRestoreIsRehearsedAndReported() {
+    JsonNode drill =
+        group.backstay("drill", "restore", "--volume", "vol0").fitting("drill-restore");
+    assertThat(drill.path("bytesCompared").asLong()).isEqualTo(SIZE_BYTES);
+    JsonNode report = group.backstay("drill", "report").fitting("drill");
+    assertThat(report)
+        .singleElement()
+        .satisfies(one -> {
+          assertThat(one.path("volume").asText()).isEqualTo("vol0");
+          assertThat(one.path("recoverySeconds").asDouble()).isPositive();
+        });
+  }
+
+  @Test
+  @Order(8)
+  void anOlderPointCanBeDeletedButNotTheNewest() {
+    JsonNode backup = group.backstay("backup", "full", "vol0").fitting("backup-full");
+    long newest = backup.path("gid").asLong();
+    JsonNode removal =
+        group
+            .backstay("apply", "vol0", "--dry-run", "--gid", Long.toString(newest))
+            .fitting("removal");
+    assertThat(removal.path("removed").asLong()).isEqualTo(1);
+    assertThat(removal.at("/rows/1/first/gid").asLong()).isEqualTo(newest);
+    long older = newest - 1;
+    LiveGroup.Ran refused =
+        group.backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(newest));
+    assertThat(refused.exit()).as("rule L10").isEqualTo(4);
+    group
+        .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
+        .fitting("point-delete");
+    group.backstay("undelete", "vol0", "--gid", Long.toString(older)).fitting("undelete-point");
+    assertThat(points("vol0")).as("rule U13").isEqualTo(2);
+    group
+        .backstay("point", "delete", "vol0", "--yes", "--gid", Long.toString(older))
+        .fitting("point-delete");
+    JsonNode points = group.backstay("point", "list", "vol0").fitting("point-list");
+    assertThat(points).hasSize(1);
+    JsonNode last = group.backstay("point", "list", "vol0", "--last", "1").fitting("point-list");
+    assertThat(last).isEqualTo(points);
+    assertThat(
+            group
+                .backstay("restore", "vol0", "--gid", "99", "--to", directory + "/never.img")
+                .exit())
+        .isIn(6, 13);
+  }
+
+  /** Rule L10. */
+  @Test
+  @Order(9)
+  void commandsThatNeedALogAreRefusedForAPlainVolume() {
+    for (String line : List.of("snapshot take vol0", "snapshot enable vol0 --gid 1", "kick vol0")) {
+      LiveGroup.Ran refused = group.backstay(line.split(" "));
+      assertThat(refused.exit()).as(line).isEqualTo(4);
+      assertThat(refused.error().path("code").asText()).as(line).isEqualTo("needs-log");
+    }
+  }
+
+  /** One command is enough for "each hour, keep 14 days", also for a volume that is added later. */
+  @Test
+  @Order(9)
+  void aPolicyCoversVolumesThatAreAddedLater() throws Exception {
+    String add = "policy add disks --volumes disk* --every 1h --keep 14d,12m";
+    group.backstay(add.split(" ")).fitting("schedule-change");
+    assertThat(group.backstay(add.split(" ")).exit()).as("it exists").isEqualTo(4);
+    // Pause them, or they would start runs if the test ran on the hour.
+    for (String schedule : List.of("disks", "disks-keep"))
+      group.backstay("schedule", "pause", schedule).fitting("schedule-change");
+    Path disk = directory.resolve("disk1.img");
+    Files.write(disk, new byte[1 << 20]);
+    group
+        .backstay("volume", "add", "disk1", "--kind", "plain", "--device", disk.toString())
+        .fitting("volume-add");
+    JsonNode policy = group.backstay("policy", "list").fitting("policy-list").path(0);
+    assertThat(policy.path("covers").path(0).asText()).isEqualTo("disk1");
+    assertThat(policy.path("keep").asText()).isEqualTo("14 days, 12 months");
+
+    group.backstay("schedule", "trigger", "disks").fitting("schedule-change");
+    Await.until("its first backup is a full one", () -> points("disk1") == 1);
+    JsonNode planned = group.backstay("retain", "disk1", "--dry-run").fitting("removal");
+    assertThat(planned.path("kept").asLong()).isEqualTo(1);
+    group.backstay("retain", "disk1").fitting("retain");
+
+    group.backstay("policy", "remove", "disks").fitting("schedule-change");
+    assertThat(group.backstay("policy", "list").fitting("policy-list")).isEmpty();
+    assertThat(group.backstay("policy", "remove", "disks").exit()).isEqualTo(6);
+    assertThat(group.backstay("retain", "disk1").exit()).as("no policy any more").isEqualTo(4);
+
+    // Rule G4: a volume's own policy needs no second command, and gets only one schedule.
+    for (String days : List.of("14", "7")) {
+      JsonNode set =
+          group.backstay("retain", "set", "disk1", "--keep-daily", days).fitting("retain-set");
+      assertThat(set.at("/retention/schedule").asText()).isEqualTo("retain-a0");
+      assertThat(set.at("/retention/formerUntil").isTextual()).isTrue();
+      assertThat(set.at("/preview/kept").asLong()).isEqualTo(1);
+      assertThat(set.path("firstRun").isTextual()).isTrue();
+    }
+    assertThat(
+            group.backstay("schedule", "list").fitting("schedule-list").at("/0/next").isTextual())
+        .as("Temporal has accepted the schedule")
+        .isTrue();
+    group.backstay("schedule", "remove", "retain-a0").fitting("schedule-change");
+    assertThat(group.backstay("schedule", "list").fitting("schedule-list")).isEmpty();
+    group.backstay("retain", "set", "disk1", "--keep-all").fitting("retain-set");
+    group.backstay("volume", "clear", "disk1", "--yes").fitting("volume-clear");
+  }
+
+  /** Rule G9. */
+  @Test
+  @Order(9)
+  void oneCommandAddsManyVolumesAndCanBeRepeated() throws Exception {
+    Path disk = Files.write(directory.resolve("many1.img"), new byte[1 << 20]);
+    String add =
+        "volume add --kind plain --devices %s %s %s"
+            .formatted(source, disk, directory.resolve("absent"));
+
+    var answer = group.backstay(add.split(" "));
+
+    assertThat(answer.exit()).isEqualTo(3);
+    JsonNode result = answer.shapedAs("volume-add-several");
+    assertThat(result.at("/existing/0").asText()).isEqualTo("vol0");
+    assertThat(result.at("/added/0/volume").asText()).isEqualTo("many1");
+    assertThat(result.at("/failed/0/error/code").asText()).isEqualTo("not-found");
+    group.backstay("volume", "clear", "many1", "--yes").fitting("volume-clear");
+  }
+
+  /** Rule V7: a later volume with the same name does not inherit the hooks. */
+  @Test
+  @Order(9)
+  void backupHooksAreRemovedWithTheirVolume() throws Exception {
+    Path disk = Files.write(directory.resolve("db.img"), new byte[1 << 20]);
+    String[] add = ("volume add db --kind plain --device " + disk).split(" ");
+    group.backstay(add).fitting("volume-add");
+    JsonNode set = group.backstay("volume", "hook", "db", "--before-cut", "true").json();
+    assertThat(set.path("beforeCut").asText()).isEqualTo("true");
+    group.backstay("volume", "clear", "db", "--yes").fitting("volume-clear");
+    group.backstay(add).fitting("volume-add");
+    JsonNode later = group.backstay("volume", "hook", "db").fitting("volume-hook");
+    assertThat(later.has("beforeCut")).isFalse();
+    group.backstay("volume", "clear", "db", "--yes").fitting("volume-clear");
+  }
+
+  /** Rule U2: a compromised worker cannot make servers use other files. */
+  @Test
+  @Order(9)
+  void aNewPathGivenInTemporalWaitsForAnOperator() throws Exception {
+    Path file = directory.resolve("strange.img");
+    writeRandom(file);
+    startInTemporal(new AddVolume.Input("strange", VolumeKind.PLAIN, file.toString(), null, null));
+    Await.until("it waits", () -> show("add-volume/strange").contains("run approve add"));
+    group.backstay("run", "approve", "add-volume/strange").fitting("run-approve");
+    group.backstay("run", "wait", "add-volume/strange").fitting("volume-add");
+    group.backstay("volume", "clear", "strange", "--yes").fitting("volume-clear");
+
+    Path elsewhere = directory.resolve("elsewhere.img");
+    RunInput<?> restore =
+        new Restore.Input(
+            "vol0", null, null, null, null, elsewhere.toString(), null, null, null, null);
+    startInTemporal(restore);
+    String id = restore.workflowId();
+    Await.until("it waits", () -> show(id).contains("backstay run approve " + id));
+    assertThat(elsewhere).doesNotExist();
+    group.backstay("run", "approve", id).fitting("run-approve");
+    group.backstay("run", "wait", id).fitting("restore");
+    assertThat(elsewhere).hasSize(SIZE_BYTES);
+    Files.delete(elsewhere);
+  }
+
+  private String show(String run) {
+    return group.backstay("run", "show", run).fitting("run-show").toString();
+  }
+
+  /** Starts a run as the web UI does, without an approval. */
+  private void startInTemporal(RunInput<?> input) throws Exception {
+    try (GroupConnection connection = new GroupConnection(group.layout(), Time.system())) {
+      connection.runs(GroupFile.read(group.layout())).start(input);
+    }
+  }
+
+  private int points(String volume) {
+    return group.backstay("point", "list", volume).json().size();
+  }
+
+  @Test
+  @Order(9)
+  void runsAreListed() {
+    JsonNode runs = group.backstay("run", "list", "--volume", "vol0").fitting("run-list");
+    assertThat(runs.size()).isGreaterThan(5);
+    assertThat(runs.path(0).path("source").asText()).isEqualTo("temporal");
+  }
+
+  @Test
+  @Order(10)
+  void serversReportTheirOperationsWithoutTemporal() throws Exception {
+    group.kill("supervisor");
+    group.kill("temporal");
+    LiveGroup.Ran list = group.backstay("run", "list", "--volume", "vol0");
+    assertThat(list.exit()).as("that is not all").isEqualTo(3);
+    JsonNode runs = list.shapedAs("run-list");
+    assertThat(runs).as("rule F4").isNotEmpty();
+    assertThat(runs).allSatisfy(run -> assertThat(run.path("source").asText()).isEqualTo("ledger"));
+    assertThat(group.backstay("backup", "full", "vol0").exit()).isEqualTo(8);
+    group.up();
+  }
+
+  @Test
+  @Order(11)
+  void clearingAVolumeNeedsApproval() throws Exception {
+    assertThat(group.backstay("volume", "clear", "vol0").exit()).as("rule K5").isEqualTo(12);
+    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit())
+        .as("nothing waits")
+        .isEqualTo(6);
+    startInTemporal(new ClearVolume.Input("vol0"));
+    Await.until(
+        "it waits for an operator (rule U3)",
+        () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));
+    assertThat(points("vol0")).isPositive();
+    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exit()).isEqualTo(12);
+    group.backstay("run", "approve", "clear-volume/vol0", "--yes").fitting("run-approve");
+    group.backstay("run", "wait", "clear-volume/vol0").fitting("volume-clear");
+    assertThat(group.backstay("volume", "list").fitting("volume-list")).isEmpty();
+    assertThat(source).exists();
+  }
+
+  /** Rule U13. */
+  @Test
+  @Order(12)
+  void aVolumeClearedByMistakeCanBeRecovered() throws Exception {
+    JsonNode kept = group.backstay("undelete").fitting("undelete-list").path(0);
+    assertThat(kept.path("volume").asText()).isEqualTo("vol0");
+    assertThat(group.status().path("deleted").path(0)).isEqualTo(kept);
+    String copy = kept.path("copy").asText();
+    Path elsewhere = directory.resolve("elsewhere.img");
+    group.backstay("restore", copy, "--to", elsewhere.toString()).fitting("restore");
+    assertThat(Files.mismatch(source, elsewhere)).isEqualTo(-1);
+    assertThat(group.backstay("volume", "clear", copy, "--yes").exit())
+        .as("not for good on the same day")
+        .isEqualTo(7);
+
+    JsonNode back = group.backstay("undelete", "vol0").fitting("undelete");
+    assertThat(back.has("trouble")).as("%s", back).isFalse();
+    assertThat(points("vol0")).isPositive();
+    group.backstay("backup", "hash", "vol0").fitting("backup-hash");
+    assertThat(group.backstay("undelete", "vol0").exit()).as("nothing is left").isEqualTo(6);
+  }
+
+  /** Compiles and runs the program in the manual's section on the Java API. */
+  @Test
+  @Order(13)
+  void theExampleOfTheJavaApiRuns() throws Exception {
+    String manual =
+        Files.readString(Path.of(System.getProperty("backstay.root"), "docs/scripting.md"));
+    Path program = directory.resolve("Backup.java");
+    Files.writeString(program, manual.split("```java\n")[1].split("```")[0]);
+    Path disk = Files.write(directory.resolve("api.img"), new byte[1 << 20]);
+    group.succeed("volume", "add", "api", "--kind", "plain", "--device", disk.toString());
+    Path out = directory.resolve("api.out");
+
+    Process java =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin/java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty(
+                    "surefire.test.class.path", System.getProperty("java.class.path")),
+                program.toString(),
+                group.directory().toString(),
+                "api")
+            .redirectErrorStream(true)
+            .redirectOutput(out.toFile())
+            .start();
+
+    int exit = java.waitFor();
+    assertThat(Files.readString(out)).contains("gid 0: 1048576 bytes read", "api: full backups");
+    assertThat(exit).isZero();
+  }
+}

@@ -1,0 +1,42 @@
+package io.backstay.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.host.group.Launch;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** If the output of a command is lost, a script must be able to notice it. */
+class LostOutputIT {
+  private record Ran(int exit, String err) {}
+
+  /** Runs a command in a shell, which redirects the output. */
+  private static Ran backstay(String arguments) throws Exception {
+    List<String> line = new ArrayList<>(List.of("bash", "-c"));
+    line.add("set -o pipefail; \"$@\" " + arguments);
+    line.add("bash");
+    line.addAll(Launch.asThisProcess().backstay());
+    Process process =
+        new ProcessBuilder(line).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
+    String err = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
+    return new Ran(process.waitFor(), err);
+  }
+
+  @Test
+  void aFullDiskIsAnError() throws Exception {
+    for (String command : List.of("completion", "volume --help", "--version")) {
+      Ran ran = backstay(command + " >/dev/full");
+      assertThat(ran.exit()).as(command).isEqualTo(1);
+      assertThat(ran.err()).contains("the output could not be written", "backstay " + command);
+    }
+  }
+
+  @Test
+  void aClosedPipeCausesNoErrorMessage() throws Exception {
+    Ran ran = backstay("completion | head -c 1");
+    assertThat(ran.exit()).isEqualTo(141);
+    assertThat(ran.err()).isEmpty();
+  }
+}

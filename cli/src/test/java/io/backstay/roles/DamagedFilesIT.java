@@ -1,0 +1,267 @@
+package io.backstay.roles;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.diagnosis.Problem;
+import io.backstay.diagnosis.Site;
+import io.backstay.diagnosis.Step;
+import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.model.Heal;
+import io.backstay.model.Point;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.Directory;
+import io.backstay.twin.FileDamage;
+import io.backstay.wire.Command;
+import io.backstay.wire.Peer;
+import io.backstay.wire.Reply;
+import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.Replicate;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Each file of a volume at an archive and a proxy is missing, empty, truncated, or has a flipped
+ * bit when the server starts. The server still serves all volumes, and the commands of {@code
+ * doctor} restore every point (rule P19).
+ */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class DamagedFilesIT {
+  private static final String VOLUME = "/state/volumes/vol0";
+  private static final int STEPS_MAX = 6;
+
+  /** Patterns for the file names, relative to the volume's directory. */
+  private static final List<List<String>> FILES =
+      List.of(
+          List.of("", "metadata"),
+          List.of("", "metadata-copy"),
+          List.of("", "image-000000.note"),
+          List.of("", "image-000000.sums"),
+          List.of("", "image-000000.sums-copy"),
+          List.of("", "image-000000.raw"),
+          List.of("/diffs", ".*\\.wdiff"),
+          List.of("/diffs", ".*\\.side"));
+
+  private static final List<List<String>> FILES_OF_PROXIES =
+      List.of(
+          List.of("", "metadata"),
+          List.of("", "metadata-copy"),
+          List.of("/spool", ".*\\.wdiff"),
+          List.of("/spool", ".*\\.side"));
+
+  private static FailingGroup base;
+
+  @BeforeAll
+  static void make() throws Exception {
+    base = FailingGroup.make();
+    base.group.archive.disk.directory("/restore").list();
+  }
+
+  @AfterAll
+  static void end() {
+    base.close();
+  }
+
+  static Stream<Arguments> damages() {
+    return damages(FILES);
+  }
+
+  static Stream<Arguments> damagesOfProxies() {
+    return damages(FILES_OF_PROXIES);
+  }
+
+  private static Stream<Arguments> damages(List<List<String>> files) {
+    return files.stream()
+        .flatMap(file ->
+            Stream.of(FileDamage.values())
+                .map(damage -> Arguments.of(file.get(0), file.get(1), damage)));
+  }
+
+  @ParameterizedTest
+  @MethodSource("damages")
+  void allPointsAreRecoveredAfterAnyDamageToAnArchiveFile(
+      String below, String name, FileDamage damage) throws Exception {
+    try (FailingGroup failing = base.twin()) {
+      failing.change();
+      failing.awaitDelivery(List.of("a0", "a1"));
+      List<Long> before = failing.group.points().stream().map(Point::gid).toList();
+      failing.group.archive.die();
+      Directory directory = failing.group.archive.disk.directory(VOLUME + below);
+      damage.on(directory, newest(directory, name));
+      failing.group.archive.start();
+      for (Point point : failing.group.points()) verify(failing, point.gid());
+      List<String> steps = recover(failing);
+      assertThat(failing.group.points())
+          .as("after %s", steps)
+          .extracting(Point::gid)
+          .containsAll(before);
+      assertAllRestored(failing);
+    }
+  }
+
+  /** Verifies a point, which may be unreachable. */
+  private static void verify(FailingGroup failing, long gid) throws Exception {
+    String operation = "verify%d/a0".formatted(gid);
+    try {
+      failing.group.archive.start(operation, 0, new Work.Verify(gid, 0));
+      failing.group.archive.await(operation);
+    } catch (RefusedException e) {
+      assertThat(e.refusal().code()).isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    }
+  }
+
+  private static String newest(Directory directory, String name) throws Exception {
+    List<String> all = directory.list().stream().filter(it -> Pattern.matches(name, it)).toList();
+    assertThat(all).as("files like %s", name).isNotEmpty();
+    return all.getLast();
+  }
+
+  /**
+   * Changes that no archive has yet may be lost with a file, but they never block later changes.
+   */
+  @ParameterizedTest
+  @MethodSource("damagesOfProxies")
+  void theBackupContinuesAfterAnyDamageToAProxyFile(String below, String name, FileDamage damage)
+      throws Exception {
+    try (FailingGroup failing = base.twin()) {
+      failing.group.archive.die();
+      failing.group.otherArchive.die();
+      for (int i = 0; i < 3; i++) failing.change();
+      failing.awaitSent();
+      failing.group.proxy.die();
+      Directory directory = failing.group.proxy.disk.directory(VOLUME + below);
+      damage.on(directory, newest(directory, name));
+      failing.group.proxy.start();
+      failing.group.archive.start();
+      failing.group.otherArchive.start();
+      failing.change();
+      failing.awaitSent();
+      LoggedSource.await(() -> !failing.isUnderWay());
+      recover(failing);
+      failing.change();
+      failing.awaitDelivery(List.of("a0", "a1"));
+      failing.source.assertRestored(failing.source.newest());
+    }
+  }
+
+  /** Data that no other archive has is read from the source, and new points are correct again. */
+  @ParameterizedTest
+  @ValueSource(strings = {"image-000000.sums", "image-000000.raw"})
+  void aVolumeWithOneArchiveGetsABackup(String name) throws Exception {
+    try (FailingGroup failing = FailingGroup.make(List.of("a0"))) {
+      for (TwinGroup.Server server : failing.servers().values()) server.start();
+      failing.group.archive.disk.directory("/restore").list();
+      Directory directory = failing.group.archive.disk.directory(VOLUME);
+      for (String file : directory.list()) if (file.startsWith(name)) directory.delete(file);
+      failing.change();
+      verify(failing, failing.group.points().getLast().gid());
+      failing.change();
+      List<String> steps = recover(failing);
+      assertThat(steps).first().asString().startsWith("Run");
+      failing.change();
+      failing.awaitDelivery(List.of("a0"));
+      failing.source.assertRestored(failing.source.newest());
+    }
+  }
+
+  /** The new file is recognised as the volume's file, even if the metadata is lost later. */
+  @Test
+  void aDataFileDeletedWhileInUseStillBelongsToTheVolume() throws Exception {
+    Peer operator = new Peer("g", "operator", Role.OPERATOR);
+    try (FailingGroup failing = base.twin()) {
+      TwinGroup.Server storage = failing.group.storage;
+      failing.change();
+      storage.disk.devices().delete(FailingGroup.DEVICE);
+      assertThat(new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN).said())
+          .extracting(Problem::kind)
+          .containsExactly(Problem.Kind.FILE_DELETED);
+      storage.service.answer(operator, new Command.StopVolume("vol0"));
+      storage.service.answer(operator, new Command.StartVolume("vol0"));
+      storage.die();
+      for (String name : List.of("metadata", "metadata-copy"))
+        storage.disk.directory(VOLUME).delete(name);
+      storage.start();
+      assertThat(recover(failing)).first().asString().contains("vol0");
+      assertAllRestored(failing);
+    }
+  }
+
+  private static void assertAllRestored(FailingGroup failing) throws Exception {
+    failing.change();
+    failing.awaitDelivery(List.of("a0", "a1"));
+    for (long gid : failing.source.history.keySet()) failing.source.assertRestored(gid);
+  }
+
+  /** Executes the steps of {@code recover run} until nothing is wrong. */
+  static List<String> recover(FailingGroup failing) throws Exception {
+    List<String> taken = new ArrayList<>();
+    while (true) {
+      VolumeDiagnosis diagnosis = new VolumeDiagnosis(failing.evidence(), Site.UNKNOWN);
+      List<Problem> problems = new ArrayList<>(diagnosis.copies());
+      problems.addAll(diagnosis.said());
+      if (problems.isEmpty()) return taken;
+      Problem first = problems.getFirst();
+      assertThat(taken).as("still: %s", problems).hasSizeLessThan(STEPS_MAX);
+      assertThat(first.remedy().needsApproval()).as("%s", first).isFalse();
+      for (Step step : first.remedy().steps()) {
+        taken.add(step.toString());
+        take(failing, step);
+      }
+    }
+  }
+
+  private static void take(FailingGroup failing, Step step) throws Exception {
+    switch (step) {
+      case Step.Run(Replicate.Input run) -> {
+        if (FailingGroup.facts(failing.server(run.to())).isEmpty())
+          failing.add(failing.server(run.to()));
+        String from = run.archive() == null ? "a0" : run.archive();
+        failing.done(
+            failing.server(from), new Work.Replicate(run.to(), 0, false, Optional.empty(), false));
+      }
+      case Step.Run(io.backstay.workflow.Heal.Input run) ->
+          failing.done(
+              failing.server(run.archive()), new Heal(run.archive().equals("a0") ? "a1" : "a0"));
+      case Step.Run(HashBackup.Input run) -> {
+        TwinGroup.Server to = failing.server(run.archive() == null ? "a0" : run.archive());
+        var work = new Work.HashBackup(to.self.name(), to.address, 0);
+        var sent =
+            (WorkResult.BackedUp) failing.done(failing.group.storage, work).result().orElseThrow();
+        // As the workflow does, wait for the log that makes the point restorable.
+        LoggedSource.await(() ->
+            FailingGroup.facts(to)
+                .flatMap(Reply.VolumeFacts::newest)
+                .filter(point -> point.gid() >= sent.gid())
+                .isPresent());
+      }
+      case Step.Run(FullBackup.Input run) -> {
+        failing.backUp(run.archive() == null ? "a0" : run.archive());
+        // The image becomes a point when its log has arrived.
+        LoggedSource.await(() -> !failing.group.points().isEmpty());
+      }
+      case Step.Run(AddVolume.Input _) -> failing.add(failing.group.storage);
+      case Step.Kick kick -> {
+        for (TwinGroup.Server proxy : List.of(failing.group.proxy, failing.group.otherProxy))
+          proxy.service.answer(TwinGroup.WORKER, new Command.Kick(kick.volume()));
+        LoggedSource.await(() -> !failing.isUnderWay());
+      }
+      default -> throw new AssertionError("not expected: " + step);
+    }
+  }
+}

@@ -1,0 +1,155 @@
+package io.backstay.roles;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
+import io.backstay.recovery.Choice;
+import io.backstay.recovery.Condition;
+import io.backstay.recovery.Conditions;
+import io.backstay.recovery.Copy;
+import io.backstay.recovery.Copy.Kind;
+import io.backstay.recovery.Examination;
+import io.backstay.recovery.Ways;
+import io.backstay.twin.Sample;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * One to three failures at once in a group of real servers. Each one is detected, and no remedy
+ * that loses data is chosen while a harmless one works (rules P5, P6 and P7).
+ */
+@Timeout(value = 40, unit = TimeUnit.MINUTES)
+class RecoveryCampaignIT {
+  private static final int ALL = 1000;
+  private static final int SAMPLE_SIZE = 10;
+  private static final int FAILURES_MAX = 3;
+  private static final int AT_ONCE = 4;
+  private static final Duration RUN_MAX = Duration.ofSeconds(60);
+  private static final long LOOK_NANOS = 5_000_000;
+  private static final long FOUND_WITHIN_NANOS = 20_000_000_000L;
+
+  /** A failure of one server. */
+  private record Made(GroupFailure failure, String server) {
+    boolean isOf(Made other) {
+      return server.equals(other.server);
+    }
+
+    Copy copy() {
+      return failure.copy(server);
+    }
+  }
+
+  /** How often each failure was diagnosed as each condition, and with which remedy. */
+  private final Map<String, Integer> table = new ConcurrentSkipListMap<>();
+
+  private static List<Made> choose(Random random) {
+    List<Made> all = new ArrayList<>();
+    for (GroupFailure failure : GroupFailure.values())
+      for (String server :
+          switch (failure.kind) {
+            case ARCHIVE -> List.of("a0", "a1");
+            case SPOOL -> List.of("p0", "p1");
+            default -> List.of("s0");
+          }) all.add(new Made(failure, server));
+    Collections.shuffle(all, random);
+    int many = 1 + random.nextInt(FAILURES_MAX);
+    List<Made> chosen = new ArrayList<>();
+    for (Made one : all)
+      if (chosen.size() < many && chosen.stream().noneMatch(one::isOf)) chosen.add(one);
+    chosen.sort(Comparator.comparing(Made::failure));
+    return chosen;
+  }
+
+  @Test
+  void eachFailureIsFoundAndNothingIsLostUnnecessarily() throws Exception {
+    FailingGroup base = FailingGroup.make();
+    List<String> wrong = new CopyOnWriteArrayList<>();
+    // Most of the time is spent waiting.
+    try (ExecutorService runs = Executors.newFixedThreadPool(AT_ONCE)) {
+      Sample.ofSeeds(0, SAMPLE_SIZE, ALL)
+          .forEach(seed ->
+              runs.submit(() -> {
+                List<Made> made = choose(new Random(seed));
+                try {
+                  assertTimeoutPreemptively(RUN_MAX, () -> run(base, made));
+                } catch (AssertionError e) {
+                  wrong.add("seed %d, %s: %s".formatted(seed, made, e));
+                }
+              }));
+    }
+    table.forEach((line, times) -> System.out.printf("%5d  %s%n", times, line));
+    assertThat(wrong).isEmpty();
+  }
+
+  private void run(FailingGroup base, List<Made> made) throws Exception {
+    try (FailingGroup group = base.twin()) {
+      Truth truth = new Truth();
+      for (Made one : made) one.failure.make(group, one.server, truth);
+      long until = System.nanoTime() + FOUND_WITHIN_NANOS;
+      Examination.Result result = Examination.of(group.evidence());
+      Map<Copy, Choice> choices = choices(result.conditions(), truth);
+      while (!isFound(made, result.conditions(), truth)) {
+        assertThat(System.nanoTime()).as("found %s", result.reasons()).isLessThan(until);
+        LockSupport.parkNanos(LOOK_NANOS);
+        result = Examination.of(group.evidence());
+        choices = choices(result.conditions(), truth);
+      }
+      for (Made one : made) note(one, result.conditions().of(one.copy()), choices.get(one.copy()));
+    }
+  }
+
+  private static boolean isFound(List<Made> made, Conditions all, Truth truth) {
+    // Only later changes show that earlier ones are missing.
+    boolean isLogSent =
+        truth.isProxyThere() && made.stream().noneMatch(one -> one.server.equals("s0"));
+    return made.stream().allMatch(one -> isFound(one, all.of(one.copy()), isLogSent, truth));
+  }
+
+  private static boolean isFound(Made made, Condition found, boolean isLogSent, Truth truth) {
+    if (found == made.failure.condition) return true;
+    return switch (made.failure) {
+      case ARCHIVE_LACKS_CHANGES -> found == Condition.OLD || !isLogSent;
+      // Only other servers can detect this.
+      case STORAGE_OLD -> found == Condition.FINE && !truth.isNewerKnown();
+      default -> false;
+    };
+  }
+
+  private void note(Made one, Condition found, Choice choice) {
+    String line =
+        "%-24s %-8s %-9s %s"
+            .formatted(
+                one.failure.word(),
+                one.copy().kind().name().toLowerCase(Locale.ROOT),
+                found.word(),
+                choice == null ? "" : choice.way().word());
+    table.merge(line, 1, Integer::sum);
+  }
+
+  private static Map<Copy, Choice> choices(Conditions all, Truth truth) {
+    Map<Copy, Choice> choices = new TreeMap<>();
+    all.copies()
+        .forEach((copy, condition) -> {
+          if (condition == Condition.FINE || copy.kind() == Kind.RECORD) return;
+          Choice choice = Ways.choose(all, copy);
+          assertThat(truth.wrong(all, copy, choice)).as("found %s", all).isEmpty();
+          choices.put(copy, choice);
+        });
+    return choices;
+  }
+}

@@ -1,0 +1,122 @@
+package io.backstay.client.point;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.type;
+
+import io.backstay.activity.MemoryServers;
+import io.backstay.activity.QuickTime;
+import io.backstay.client.connection.Partial;
+import io.backstay.client.connection.ServersOnly;
+import io.backstay.model.Names;
+import io.backstay.model.Point;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.PointSource;
+import io.backstay.twin.Schema;
+import io.backstay.wire.Cbor;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests the commands that {@code export} sends to archives, and how it uses the answers. */
+class ExportsTest {
+
+  private final MemoryServers servers = new MemoryServers(new QuickTime());
+  private final ExportClient exports = new ExportClient(new ServersOnly(servers));
+
+  @BeforeEach
+  void protect() {
+    servers.protectLogged("log0", 4);
+    servers.addArchive("a1");
+    servers.stop("a1");
+  }
+
+  private ExportClient.Opened open(long gid, String name, boolean writable) throws Exception {
+    Point point = servers.points("log0").get((int) gid);
+    ChosenPoint.Gap gap =
+        new ChosenPoint.Gap(
+            point.time().plusMillis(1500),
+            Duration.ofMillis(1500),
+            ChosenPoint.Evidence.NOTHING_WRITTEN);
+    return exports.open(
+        new FoundPoint(
+            "log0",
+            new PointSource("a0", Optional.empty(), Optional.empty()),
+            new ChosenPoint(point, Optional.of(gap))),
+        name,
+        writable);
+  }
+
+  private static List<String> misfits(String schema, Object answer) {
+    return Schema.of(schema).misfits(Cbor.json().valueToTree(answer));
+  }
+
+  @Test
+  void aVolumeWithALongNameCanStillUseDefaultExportNames() {
+    for (long gid : new long[] {0, 12, Long.MAX_VALUE}) {
+      String one = ExportClient.nameOf("v".repeat(62) + "a", gid, true);
+      assertThat(Names.require("export", one)).endsWith("-%d-rw".formatted(gid));
+      assertThat(ExportClient.nameOf("v".repeat(62) + "b", gid, true)).isNotEqualTo(one);
+    }
+  }
+
+  /** Rule M4: the answer contains the exact time and the gap. */
+  @Test
+  void anOpenedExportIsReportedWithItsLocationTimeAndGap() throws Exception {
+    ExportClient.Opened opened = open(2, ExportClient.nameOf("log0", 2, false), false);
+    assertThat(opened.name()).isEqualTo("log0-2");
+    assertThat(opened.nbdUri()).contains("nbd+unix:///log0-2?socket=/x");
+    assertThat(opened.time()).isEqualTo(servers.points("log0").get(2).time());
+    assertThat(opened.gapSeconds()).contains(1.5);
+    assertThat(misfits("export", opened)).isEmpty();
+  }
+
+  @Test
+  void aRepeatedRequestReturnsTheSameExportAndAConflictingOneIsRefused() throws Exception {
+    ExportClient.Opened first = open(2, "e", false);
+    assertThat(open(2, "e", false)).isEqualTo(first);
+    assertThatThrownBy(() -> open(2, "e", true))
+        .asInstanceOf(type(RefusedException.class))
+        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.ALREADY_EXISTS));
+    assertThat(ExportClient.nameOf("log0", 2, true))
+        .isNotEqualTo(ExportClient.nameOf("log0", 2, false));
+  }
+
+  @Test
+  void exportsOfReachableArchivesAreListedAndUnreachableArchivesAreNamed() throws Exception {
+    open(2, "e", false);
+    open(3, "f", true);
+    Partial<List<ExportClient.Open>> answered = exports.list(Optional.of("log0"), null);
+    List<ExportClient.Open> open = answered.value();
+    assertThat(open).extracting(ExportClient.Open::name).containsExactly("e", "f");
+    assertThat(open).extracting(ExportClient.Open::archive).containsOnly("a0");
+    assertThat(answered.missing()).containsOnlyKeys("a1");
+    assertThat(misfits("export-list", open)).isEmpty();
+  }
+
+  @Test
+  void anExportIsFoundByNameAndClosed() throws Exception {
+    open(2, "e", false);
+    exports.close(exports.find("log0", "e", null).archive(), "log0", "e");
+    assertThat(exports.list(Optional.empty(), null).value()).isEmpty();
+  }
+
+  /** An export is known not to exist only if all archives have answered. */
+  @Test
+  void aMissingExportMayBeOnTheUnreachableArchive() {
+    assertRefused("a0", RefusalCode.NOT_FOUND);
+    assertRefused(null, RefusalCode.UNREACHABLE);
+    servers.stop("a0");
+    assertRefused(null, RefusalCode.UNREACHABLE);
+  }
+
+  private void assertRefused(String archive, RefusalCode code) {
+    assertThatThrownBy(() -> exports.find("log0", "e", archive))
+        .asInstanceOf(type(RefusedException.class))
+        .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
+  }
+}

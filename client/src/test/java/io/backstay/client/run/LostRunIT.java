@@ -1,0 +1,119 @@
+package io.backstay.client.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.activity.MemoryServers;
+import io.backstay.activity.QuickTime;
+import io.backstay.authority.Signer;
+import io.backstay.client.connection.Connection;
+import io.backstay.model.OpenRun;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import io.backstay.wire.Command;
+import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
+import io.backstay.worker.BackstayWorker;
+import io.backstay.worker.Runs;
+import io.backstay.worker.Started;
+import io.backstay.worker.TemporalAccess;
+import io.backstay.worker.WorkerSettings;
+import io.backstay.workflow.FullBackup;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.temporal.testserver.TestServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** What a command sees of a run that Temporal has lost (rule C1). */
+@Timeout(120)
+class LostRunIT {
+  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final String EMPTY = "empty";
+
+  private final QuickTime time = new QuickTime();
+  private final MemoryServers servers = new MemoryServers(time);
+  private TestServer.PortBoundTestServer temporal;
+  private TemporalAccess access;
+  private Emptied connection;
+  private Started lost;
+
+  /** A connection whose Temporal does not know the run. */
+  private record Emptied(Servers servers, Runs runs, Time time) implements Connection {
+    @Override
+    public String group() {
+      return "g";
+    }
+
+    @Override
+    public String catalogName() {
+      return "c0";
+    }
+
+    @Override
+    public Signer signer() throws UnreachableException {
+      throw new UnreachableException("no key", null);
+    }
+  }
+
+  @BeforeEach
+  void aRunIsStartedAndLost() throws Exception {
+    int port = freePort();
+    temporal = TestServer.createPortBoundServer(port);
+    access = TemporalAccess.open("127.0.0.1:" + port);
+    servers.protect("vol0", 1);
+    try (Runs first = Runs.connect(access, "first", "g", Time.system())) {
+      lost = first.start(INPUT);
+      first.keep(lost.run(), servers);
+    }
+    connection = new Emptied(servers, Runs.connect(access, EMPTY, "g", Time.system()), time);
+  }
+
+  private static int freePort() throws IOException {
+    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return socket.getLocalPort();
+    }
+  }
+
+  @AfterEach
+  void close() {
+    connection.runs().close();
+    temporal.close();
+  }
+
+  private RunHandle<FullBackup.Result> waiting() {
+    return new RunHandle<>(connection, lost, FullBackup.Result.class);
+  }
+
+  @Test
+  void aWaitingCommandFollowsTheRestartedRun() throws Exception {
+    var settings =
+        new WorkerSettings(
+            access, EMPTY, "g", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER);
+    try (var _ = BackstayWorker.start(settings, servers, new SimpleMeterRegistry(), time)) {
+      assertThat(waiting().await().runId()).isNotEqualTo(lost.run().runId());
+    }
+    assertThat(servers.points("vol0")).hasSize(2);
+  }
+
+  @Test
+  void theCatalogRecordsACancellationAndAWaitingCommandReportsIt() throws Exception {
+    assertThat(new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}).runId()).isEmpty();
+
+    assertThat(servers.openRuns()).singleElement().matches(OpenRun::cancelled);
+    assertThatThrownBy(waiting()::await).hasMessageContaining("the run was cancelled");
+  }
+
+  @Test
+  void aRunThatTheCatalogDoesNotListEitherIsOver() throws Exception {
+    servers.tell(Servers.CATALOG, new Command.ForgetRun(lost.run().runId()));
+
+    assertThatThrownBy(waiting()::await).hasMessageContaining("its outcome is unknown");
+    assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}))
+        .isInstanceOf(RefusedException.class);
+  }
+}

@@ -1,0 +1,90 @@
+package io.backstay.host.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.PoolScheme;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.seam.Time;
+import io.backstay.server.ServerConfig;
+import io.backstay.twin.TmpfsDisks;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+class NewPoolsIT {
+  private static final PoolScheme MIRROR = new PoolScheme(1, 1);
+
+  @RegisterExtension final TmpfsDisks disks = new TmpfsDisks();
+  private Layout layout;
+  private List<String> paths;
+
+  @BeforeEach
+  void mount(@TempDir Path directory) throws Exception {
+    layout = new Layout(directory.resolve("group"));
+    paths = disks.mount(2, 64);
+  }
+
+  private static GroupOptions options(int archives, List<String> given) {
+    return GroupOptions.DEFAULT
+        .with(Role.ARCHIVE, archives)
+        .with(
+            new DiskOptions(
+                given.stream().map(path -> new DiskOptions.Given(Optional.empty(), path)).toList(),
+                Optional.of(MIRROR)));
+  }
+
+  private void make(GroupOptions options) throws Exception {
+    new Setup(layout, Time.system(), _ -> true).make(options);
+  }
+
+  private void assertRefused(GroupOptions options, String why) {
+    assertThatThrownBy(() -> make(options))
+        .isInstanceOfSatisfying(
+            RefusedException.class, e -> assertThat(e.refusal().toString()).contains(why));
+  }
+
+  @Test
+  void unusableDisksAreRefusedBeforeAnythingChanges() throws Exception {
+    String first = paths.getFirst();
+    assertRefused(options(1, List.of(first)), "1+1 needs 2 disks");
+    assertRefused(options(1, List.of(first, first)), first + " is given twice");
+    assertRefused(options(1, List.of(first, "/missing")), "no file system is mounted at /missing");
+    assertRefused(options(2, paths), "not clear which archive");
+    Files.createFile(Path.of(paths.getLast(), "photos"));
+    assertRefused(options(1, paths), paths.getLast() + " is not blank");
+
+    assertThat(layout.directory()).doesNotExist();
+    assertThat(Path.of(first)).isEmptyDirectory();
+  }
+
+  @Test
+  void onlyANewArchiveGetsAPool() throws Exception {
+    make(GroupOptions.DEFAULT);
+    assertRefused(options(1, paths), "a0 already exists without a pool");
+
+    make(options(2, paths));
+
+    assertThat(ServerConfig.read(layout.config("a0")).pool()).isEmpty();
+    assertThat(ServerConfig.read(layout.config("a1")).pool())
+        .hasValue(new ServerConfig.Disks(MIRROR, paths));
+  }
+
+  @Test
+  void repeatingTheCommandNeverCreatesAnEmptyPool() throws Exception {
+    make(options(1, paths));
+    for (String path : paths) disks.remove(path);
+
+    make(options(1, paths));
+
+    List<String> blank = disks.mount(2, 64);
+    assertRefused(options(1, blank), "a0 already has a different pool");
+    assertThat(Path.of(blank.getFirst())).isEmptyDirectory();
+  }
+}

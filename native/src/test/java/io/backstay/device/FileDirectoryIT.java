@@ -1,0 +1,95 @@
+package io.backstay.device;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.DirectoryContract;
+import io.backstay.seam.Inodes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileDirectoryIT extends DirectoryContract {
+  @TempDir private Path directory;
+
+  @Override
+  protected Directory create() throws IOException {
+    return FileDirectory.at(directory.resolve("a/b"));
+  }
+
+  @Override
+  protected Directory afterProcessDeath() throws IOException {
+    return FileDirectory.at(directory.resolve("a/b"));
+  }
+
+  @Test
+  void createdFilesAreAccessibleOnlyToTheirOwner() throws IOException {
+    Directory made = create();
+    made.append("file").close();
+    made.createDevice("image", 4096).close();
+    made.child("child");
+    assertThat(mode("a/b")).isEqualTo("rwx------");
+    assertThat(mode("a/b/child")).isEqualTo("rwx------");
+    assertThat(mode("a/b/file")).isEqualTo("rw-------");
+    assertThat(mode("a/b/image")).isEqualTo("rw-------");
+  }
+
+  @Test
+  void theInodeCountMatchesStat() throws Exception {
+    Process stat = new ProcessBuilder("stat", "-f", "-c", "%c", directory.toString()).start();
+    long total = Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).trim());
+    assertThat(create().inodes().map(Inodes::total).orElse(0L)).isEqualTo(total);
+    create().inodes().ifPresent(inodes -> assertThat(inodes.free()).isBetween(1L, total - 1));
+  }
+
+  @Test
+  void aLinkInTheWayIsDeletedAndNotFollowed() throws IOException {
+    Directory made = create();
+    Path outside = Files.createDirectory(directory.resolve("outside"));
+    Files.createFile(outside.resolve("precious"));
+    Files.createSymbolicLink(directory.resolve("a/b/link"), outside);
+    made.delete("link");
+    assertThat(outside.resolve("precious")).exists();
+    assertThat(made.list()).isEmpty();
+  }
+
+  /** Root writes to the directories of servers that run as another user (rule N11). */
+  @Test
+  void nothingIsReadOrWrittenThroughALink() throws IOException {
+    Directory made = create();
+    Path secret = Files.write(directory.resolve("secret"), new byte[] {7});
+    Files.createSymbolicLink(directory.resolve("a/b/link"), secret);
+    assertThatThrownBy(() -> made.read("link")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> made.append("link")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> SmallFile.read(directory.resolve("a/b/link")))
+        .isInstanceOf(IOException.class);
+    SmallFile.replace(directory.resolve("a/b/link"), new byte[] {8});
+    assertThat(secret).hasBinaryContent(new byte[] {7});
+  }
+
+  /** The old disk is reconnected while a new one is in use. */
+  @Test
+  void nothingIsWrittenToASubstitutedDirectory() throws IOException {
+    FileDirectory made = FileDirectory.at(directory.resolve("a"));
+    Directory child = made.child("child");
+    child.publish("metadata", new byte[] {1});
+    Files.move(directory.resolve("a"), directory.resolve("new"));
+    Files.createDirectories(directory.resolve("a/child"));
+    assertThatThrownBy(() -> child.publish("metadata", new byte[] {2}))
+        .hasMessageContaining("was replaced");
+    assertThatThrownBy(made::requireSame).hasMessageContaining("was replaced");
+    assertThat(directory.resolve("a/child")).isEmptyDirectory();
+    Files.delete(directory.resolve("a/child"));
+    Files.delete(directory.resolve("a"));
+    assertThatThrownBy(made::requireSame).isInstanceOf(IOException.class);
+  }
+
+  private String mode(String name) throws IOException {
+    return PosixFilePermissions.toString(Files.getPosixFilePermissions(directory.resolve(name)));
+  }
+}

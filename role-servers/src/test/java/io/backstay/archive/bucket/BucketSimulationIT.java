@@ -1,0 +1,207 @@
+package io.backstay.archive.bucket;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.bucket.Bucket;
+import io.backstay.bucket.BucketException;
+import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.MemoryStore;
+import io.backstay.bucket.ObjectRef;
+import io.backstay.bucket.ObjectStore;
+import io.backstay.bucket.SeriesName;
+import io.backstay.bucket.StoredPoint;
+import io.backstay.model.Bytes;
+import io.backstay.model.History;
+import io.backstay.model.Point;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.twin.ProcessDiedError;
+import io.backstay.twin.Sample;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Two histories of a group write to one store for a year. The store loses answers, lists too little
+ * and expires objects, and the archives die at any request. No kept point may be lost unnoticed,
+ * and no garbage may stay (rules Q4, Q5, Q8, Q10, Q11).
+ */
+@Tag("campaign")
+class BucketSimulationIT {
+  private static final int RANGES = 6;
+  private static final int STEPS = 120;
+
+  static LongStream seeds() {
+    return Sample.ofSeeds(1, 2, 300);
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void noKeptPointIsLostUnnoticedAndNoGarbageStays(long seed) throws Exception {
+    new World(seed).run();
+  }
+
+  private static final class World {
+    private final Random random;
+    private final SkippingTime time;
+    private final MemoryStore store;
+    private final List<ModelArchive> archives = new ArrayList<>();
+    private final boolean isLocked;
+    private final RetentionPolicy policy;
+
+    /** The names of the objects that the store has expired. */
+    private final Set<String> expired = new HashSet<>();
+
+    World(long seed) throws IOException {
+      this.random = new Random(seed);
+      this.time = new SkippingTime(seed);
+      this.store = new MemoryStore(time::now);
+      this.isLocked = seed % 2 == 0;
+      this.policy =
+          new RetentionPolicy(
+              2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
+      Bytes key = BucketKey.generate();
+      for (int i = 0; i < 2; i++) {
+        var volume = new ModelVolume(RANGES, 1024, i * History.ABOVE_PARENT);
+        archives.add(
+            new ModelArchive(
+                store, key, Duration.ofDays(isLocked ? 30 : 0), "0000000" + i, volume, time));
+        archives.get(i).keep(policy);
+        volume.cut(time.now(), true);
+      }
+    }
+
+    void run() throws Exception {
+      for (int step = 0; step < STEPS; step++) {
+        time.sleep(Duration.ofHours(1 + random.nextInt(140)));
+        ModelArchive archive = archives.get(random.nextInt(2));
+        changeVolume(archive.volume);
+        if (!isLocked && random.nextInt(25) == 0) expireSomething();
+        actWithFaults(archive);
+        if (step % 20 == 19) assertKeptPointsRestoreOrAreReported(archive);
+      }
+      for (ModelArchive archive : archives) {
+        archive.upload();
+        assertKeptPointsRestoreOrAreReported(archive);
+      }
+      time.sleep(Duration.ofDays(41));
+      for (ModelArchive archive : archives) {
+        archive.check(1);
+        archive.upload();
+        time.sleep(Duration.ofDays(41));
+        archive.retain();
+        assertThat(archive.series().summary().newest().map(Point::gid))
+            .contains(archive.volume.from(0).getLast().gid());
+        assertKeptPointsRestoreOrAreReported(archive);
+        assertNoGarbage(archive);
+      }
+    }
+
+    private void changeVolume(ModelVolume volume) {
+      for (int points = random.nextInt(3); points > 0; points--) {
+        for (int writes = random.nextInt(RANGES); writes > 0; writes--)
+          volume.write(random.nextInt(RANGES), random.nextInt(5) == 0 ? 0 : random.nextInt());
+        volume.cut(time.now(), random.nextBoolean());
+        time.sleep(Duration.ofMinutes(1));
+      }
+      if (random.nextInt(10) == 0) volume.expireHolds();
+      volume.remove(_ -> random.nextInt(12) == 0);
+    }
+
+    private void expireSomething() {
+      List<ObjectStore.Entry> all =
+          store.entries(random.nextBoolean() ? Bucket.PIECES : Bucket.RECORDS);
+      if (all.isEmpty()) return;
+      ObjectRef object = all.get(random.nextInt(all.size())).object();
+      store.expire(object);
+      expired.add(object.name());
+    }
+
+    private void actWithFaults(ModelArchive archive) throws Exception {
+      String series = archive.series().name().id();
+      MemoryDisk.Mount process = archive.disk.current();
+      AtomicInteger untilFault =
+          new AtomicInteger(random.nextInt(3) == 0 ? random.nextInt(40) : -1);
+      AtomicInteger untilOmission =
+          new AtomicInteger(random.nextInt(4) == 0 ? random.nextInt(30) : -1);
+      boolean dies = random.nextBoolean();
+      store.omits = _ -> untilOmission.getAndDecrement() == 0;
+      store.faults =
+          (request, name) -> {
+            if (request.equals("delete")) assertThat(name).as("a deleted object").contains(series);
+            if (untilFault.getAndDecrement() != 0) return;
+            if (dies) process.die();
+            throw new BucketException(Refusal.of(RefusalCode.UNREACHABLE, "the answer was lost"));
+          };
+      try {
+        switch (random.nextInt(4)) {
+          case 0 -> archive.retain();
+          case 1 -> archive.check(0.1);
+          default -> archive.upload();
+        }
+      } catch (BucketException | RefusedException | ProcessDiedError e) {
+        // The next step continues from whatever is durable.
+      }
+      store.omits = _ -> false;
+      store.faults = (_, _) -> {};
+      archive.disk.powerLoss(random);
+      archive.restart();
+    }
+
+    private void assertKeptPointsRestoreOrAreReported(ModelArchive archive) throws Exception {
+      archive.check(0);
+      Uploads uploads = archive.series().look();
+      Map<String, StoredPoint> listed =
+          archive.listed().stream().collect(Collectors.toMap(one -> one.record().id(), one -> one));
+      for (Upload upload : uploads.in(Upload.State.STORED)) {
+        if (uploads.needs().get(upload.id()).isIntact()) {
+          assertThat(listed).containsKey(upload.id());
+          archive.assertRestores(listed.get(upload.id()));
+        } else {
+          assertThat(uploads.chain(upload))
+              .as("only the store may cause damage")
+              .anyMatch(one ->
+                  one.damage()
+                      .filter(found -> expired.contains(found.object().name()))
+                      .isPresent());
+        }
+      }
+      // A reader may also find records that the archive has not confirmed, but never wrong bytes.
+      for (StoredPoint point : listed.values()) {
+        try {
+          archive.assertRestores(point);
+        } catch (BucketException e) {
+          assertThat(expired).contains(e.object().orElseThrow().name());
+        }
+      }
+    }
+
+    private void assertNoGarbage(ModelArchive archive) throws IOException {
+      Set<String> wanted = archive.wanted();
+      assertThat(archive.series().look().all())
+          .extracting(Upload::id)
+          .containsExactlyInAnyOrderElementsOf(wanted);
+      SeriesName name = archive.series().name();
+      for (String prefix : List.of(name.pieces(), name.records()))
+        for (ObjectStore.Entry entry : store.entries(prefix))
+          assertThat(wanted)
+              .as("the upload of " + entry)
+              .contains(entry.object().name().substring(prefix.length()).split("/")[0]);
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package io.backstay.archive.points;
+
+import static io.backstay.archive.points.HistoryGround.apply;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.archive.diffs.WrittenHistory;
+import io.backstay.archive.images.OldSidecars;
+import io.backstay.model.OperationReport.State;
+import io.backstay.twin.ProcessDiedError;
+import io.backstay.wdiff.DiffRecord.Kind;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Rules G8 and X9: an apply turns data into holes, fills a hole and enlarges the image, and the
+ * power fails before any of its disk operations.
+ */
+@Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("campaign")
+class HolesCrashIT {
+  /** Sectors in a range. */
+  private static final int RANGE = 2048;
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void everyListedPointStaysCorrect(int version) throws Exception {
+    long operations = live(version, Long.MAX_VALUE);
+    for (long at = 1; at <= operations; at++) live(version, at);
+  }
+
+  private static long live(int version, long crashAt) throws Exception {
+    Random random = new Random(crashAt);
+    WrittenHistory history = new WrittenHistory(random, 3 * RANGE + 8, 1, 0);
+    for (int range : List.of(0, 1, 3)) history.write(range * RANGE, 8, Kind.NORMAL);
+    history.cut();
+    history.write(0, 2 * RANGE, Kind.DISCARD);
+    history.write(2 * RANGE + 8, 8, Kind.NORMAL);
+    history.grow(7 * RANGE - 3);
+    history.write(5 * RANGE, 8, Kind.NORMAL);
+    WrittenHistory.Sent changes = history.cut();
+    HistoryGround ground = new HistoryGround();
+    ground.start();
+    ground.add(7L * RANGE * 512);
+    ground.takeImage(history, 1, 1, random);
+    if (version == 1)
+      OldSidecars.downgrade(ground.store.directory(HistoryGround.VOLUME), "image-000000.sums");
+    ground.send(changes);
+
+    AtomicLong operations = ground.crashAt(crashAt, Optional.of(random));
+    try {
+      ground.run("r1/apply", apply(2));
+    } catch (ProcessDiedError | IOException expected) {
+      // the intended crash
+    }
+    long count = operations.get();
+
+    ground.openAgain();
+    assertRight(ground, history, crashAt);
+    ground.resume();
+    ground.begin("r1/apply", apply(2));
+    assertThat(ground.await("r1/apply").state()).isEqualTo(State.DONE);
+    assertThat(ground.gids()).containsExactly(2L);
+    assertRight(ground, history, crashAt);
+    ground.stop();
+    return count;
+  }
+
+  private static void assertRight(HistoryGround ground, WrittenHistory history, long crashAt)
+      throws Exception {
+    assertThat(ground.gids()).contains(2L);
+    for (long gid : ground.gids())
+      assertThat(ground.image(gid))
+          .as("gid %d after a crash before operation %d", gid, crashAt)
+          .isEqualTo(history.at(gid));
+  }
+}

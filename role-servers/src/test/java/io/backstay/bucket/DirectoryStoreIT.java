@@ -1,0 +1,58 @@
+package io.backstay.bucket;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.RefusalCode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DirectoryStoreIT extends ObjectStoreContract {
+  @TempDir Path directory;
+
+  @Override
+  ObjectStore open() {
+    return new DirectoryStore(directory);
+  }
+
+  @Test
+  void aMissingDirectoryIsNotCreatedAndItsObjectsDoNotCountAsLost() {
+    ObjectStore store = new DirectoryStore(directory.resolve("unmounted"));
+    for (ThrowingCallable request :
+        List.<ThrowingCallable>of(
+            () -> put(store, "kits/a/1", "text"),
+            () -> store.require(new ObjectRef("kits/a/1", "", 4))))
+      assertThatThrownBy(request)
+          .isInstanceOfSatisfying(
+              BucketException.class,
+              e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void nothingIsWrittenToAMountPointOnceItsDiskIsGone() throws IOException {
+    Path mountPoint = Files.createDirectory(directory.resolve("usb"));
+    ObjectStore store = new DirectoryStore(mountPoint);
+    put(store, Bucket.MARKER + "0123456789abcdef", "text");
+    ObjectRef piece = put(store, "pieces/a/1", "text");
+    Files.move(mountPoint, directory.resolve("unplugged"));
+    Files.createDirectory(mountPoint);
+
+    assertThatThrownBy(() -> put(store, "pieces/a/2", "text")).hasMessageContaining("disappeared");
+    assertThatThrownBy(() -> store.require(piece)).hasMessageContaining("disappeared");
+    assertThat(mountPoint).isEmptyDirectory();
+  }
+
+  @Test
+  void aForgedNameCannotLeaveTheDirectory() throws IOException {
+    Files.writeString(directory.resolve("secret"), "text");
+    ObjectStore store = new DirectoryStore(Files.createDirectory(directory.resolve("bucket")));
+    assertDamage(
+        () -> text(store, new ObjectRef("../secret", "", 4)), "is not the name of an object");
+  }
+}

@@ -1,0 +1,57 @@
+package io.backstay.bucket;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.BucketCredentials;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A real store that has no versions, and accepts locks without enforcing them (rule Q8). */
+@Tag("s3")
+class GarageStoreIT extends ObjectStoreContract {
+  private static final AtomicInteger BUCKETS = new AtomicInteger();
+  private static LiveStore live;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) throws Exception {
+    live = LiveStore.garage(directory);
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (live != null) live.close();
+  }
+
+  @Override
+  ObjectStore open() {
+    return ObjectStore.at(
+        live.plainBucket("bucket" + BUCKETS.incrementAndGet()), Optional.of(LiveStore.KEYS));
+  }
+
+  @Test
+  void itIsRefusedForLocks() throws IOException {
+    Bucket bucket = new Bucket(open(), new BucketKey(BucketKey.generate()), Time.system());
+    assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
+        .hasMessageContaining("does not enforce locks");
+    assertThat(listed(bucket.store(), "")).isEmpty();
+  }
+
+  @Test
+  void anErrorDoesNotRepeatTheAccessKey() {
+    var unknown = new BucketCredentials("GKffffffffffffffffffffffff", "wrong", Optional.empty());
+    assertThatThrownBy(
+            () -> listed(ObjectStore.at(live.address("ready"), Optional.of(unknown)), ""))
+        .hasMessageContaining("rejects the credentials")
+        .hasMessageNotContaining(unknown.accessKey());
+  }
+}

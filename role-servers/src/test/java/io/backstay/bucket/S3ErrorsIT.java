@@ -1,0 +1,94 @@
+package io.backstay.bucket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import com.sun.net.httpserver.HttpHandler;
+import com.sun.net.httpserver.HttpServer;
+import io.backstay.model.BucketAddress;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The failures that a healthy store never shows, from a small HTTP server. */
+class S3ErrorsIT {
+  private static final ObjectRef PIECE = new ObjectRef("pieces/1", "v1", 1000);
+
+  private static Refusal refusalOfDownload(HttpHandler answer) throws IOException {
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext("/bucket/pieces/", answer);
+    server.createContext("/", answering(200, "<ListVersionsResult/>"));
+    server.start();
+    try {
+      return refusalOfDownload(server.getAddress().getPort());
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  private static Refusal refusalOfDownload(int port) throws IOException {
+    var address =
+        new BucketAddress(
+            "s3://bucket",
+            Optional.of("http://127.0.0.1:" + port),
+            Optional.empty(),
+            Optional.empty());
+    try (ObjectStore store = ObjectStore.at(address, Optional.of(LiveStore.KEYS))) {
+      return catchThrowableOfType(BucketException.class, () -> Bucket.download(store, PIECE))
+          .refusal();
+    }
+  }
+
+  private static HttpHandler answering(int status, String body) {
+    return exchange -> {
+      exchange.sendResponseHeaders(status, body.length());
+      exchange.getResponseBody().write(body.getBytes(UTF_8));
+      exchange.close();
+    };
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "503, SlowDown, BUSY, is throttling requests",
+    "500, InternalError, UNREACHABLE, reports an error",
+    "403, InvalidAccessKeyId, NOT_AUTHORISED, rejects the credentials",
+    "403, InvalidObjectState, CORRUPT, missing or damaged",
+    "404, NoSuchBucket, NOT_FOUND, does not exist",
+    "400, AuthorizationHeaderMalformed, BAD_INPUT, is in another region"
+  })
+  void anAnswerOfTheStoreIsExplainedWithoutTheKeys(
+      int status, String error, RefusalCode code, String words) throws IOException {
+    String body =
+        "<Error><Code>%s</Code><Message>for %s</Message></Error>"
+            .formatted(error, LiveStore.KEYS.accessKey());
+    Refusal refusal = refusalOfDownload(answering(status, body));
+    assertThat(refusal.code()).isEqualTo(code);
+    assertThat(refusal.message()).contains(words);
+    assertThat(refusal.toString()).doesNotContain(LiveStore.KEYS.accessKey());
+  }
+
+  @Test
+  void aConnectionThatBreaksDuringADownloadIsNotDamage() throws IOException {
+    Refusal refusal =
+        refusalOfDownload(exchange -> {
+          exchange.sendResponseHeaders(200, PIECE.bytes());
+          exchange.getResponseBody().write(new byte[100]);
+          exchange.getResponseBody().flush();
+          throw new IOException("hang up");
+        });
+    assertThat(refusal.code()).isEqualTo(RefusalCode.UNREACHABLE);
+  }
+
+  @Test
+  void aStoreThatIsDownIsUnreachable() throws IOException {
+    assertThat(refusalOfDownload(1).code()).isEqualTo(RefusalCode.UNREACHABLE);
+  }
+}

@@ -1,0 +1,136 @@
+package io.backstay.bucket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.BucketAddress;
+import io.backstay.model.BucketCredentials;
+import io.backstay.seam.Time;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.ExpirationStatus;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
+
+/** A real store with versions and locks (rules Q5, Q8, Q9, Q11). */
+@Tag("s3")
+class SeaweedStoreIT extends ObjectStoreContract {
+  private static final AtomicInteger BUCKETS = new AtomicInteger();
+  private static LiveStore live;
+
+  @BeforeAll
+  static void start(@TempDir Path directory) throws Exception {
+    live = LiveStore.seaweed(directory);
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (live != null) live.close();
+  }
+
+  @Override
+  ObjectStore open() {
+    return at(live.lockedBucket("bucket" + BUCKETS.incrementAndGet()));
+  }
+
+  private static ObjectStore at(BucketAddress address) {
+    return ObjectStore.at(address, Optional.of(LiveStore.KEYS));
+  }
+
+  private static Bucket bucket(ObjectStore store) {
+    return new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+  }
+
+  @Test
+  void locksAreProvenAndCanBeExtendedButNotShortened() throws Exception {
+    ObjectStore store = open();
+    new BucketProbe(bucket(store)).run(Duration.ofDays(30));
+    Instant hour = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS);
+    ObjectRef object = store.put("pieces/1", UTF_8.encode("text"), Optional.of(hour));
+    store.lock(object, hour.plusSeconds(60));
+    store.lock(object, hour.minusSeconds(60));
+    assertThat(store.delete(object)).isFalse();
+    assertThat(text(store, object)).isEqualTo("text");
+  }
+
+  @Test
+  void aBucketWithoutObjectLockWorksButIsRefusedForLocks() throws Exception {
+    ObjectStore store = at(live.plainBucket("plain"));
+    Bucket bucket = bucket(store);
+    assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
+        .hasMessageContaining("lock");
+    new BucketProbe(bucket).run(Duration.ZERO);
+    ObjectRef object = put(store, "pieces/1", "text");
+    assertThat(listed(store, "pieces/")).containsExactly(object);
+    assertThat(text(store, object)).isEqualTo("text");
+    assertThat(store.delete(object)).isTrue();
+    assertThat(listed(store, "pieces/")).isEmpty();
+  }
+
+  @Test
+  void theOriginalIsFoundUnderNewerVersionsAndDeleteMarkers() throws Exception {
+    ObjectStore store = at(live.lockedBucket("hidden"));
+    String name = "kits/a/0123456789abcdef";
+    ObjectRef original = put(store, name, "original");
+    live.client()
+        .putObject(
+            one -> one.bucket("hidden").key("site/" + name), RequestBody.fromString("forged"));
+    live.client().deleteObject(one -> one.bucket("hidden").key("site/" + name));
+    assertThat(Bucket.originals(store, "kits/"))
+        .extracting(ObjectStore.Entry::object)
+        .containsExactly(original);
+    assertThat(text(store, original)).isEqualTo("original");
+  }
+
+  /** Otherwise, {@code --before} would hide old points whose locks were extended later. */
+  @Test
+  void extendingALockDoesNotChangeWhenAnObjectWasReceived() throws Exception {
+    ObjectStore store = open();
+    ObjectRef object = put(store, "kits/a/0123456789abcdef", "text");
+    Instant received = Bucket.originals(store, "kits/").getFirst().received();
+    while (!store.clock().orElseThrow().isAfter(received.plusSeconds(1))) Thread.onSpinWait();
+    store.lock(object, received.plusSeconds(3600));
+    assertThat(Bucket.originals(store, "kits/").getFirst().received()).isEqualTo(received);
+  }
+
+  @Test
+  void wrongCredentialsAndAMissingBucketAreNamed() {
+    var wrong = new BucketCredentials(LiveStore.KEYS.accessKey(), "wrong", Optional.empty());
+    assertThatThrownBy(() -> listed(ObjectStore.at(live.address("ready"), Optional.of(wrong)), ""))
+        .hasMessageContaining("rejects the credentials");
+    assertThatThrownBy(() -> listed(at(live.address("absent")), ""))
+        .hasMessageContaining("does not exist");
+  }
+
+  @Test
+  void onlyLifecycleRulesThatAffectThePrefixAreReported() throws Exception {
+    ObjectStore store = at(live.plainBucket("rules"));
+    assertThat(store.harmfulRules()).contains(List.of());
+    Function<String, LifecycleRule> expiring =
+        prefix ->
+            LifecycleRule.builder()
+                .id(prefix)
+                .status(ExpirationStatus.ENABLED)
+                .filter(one -> one.prefix(prefix + "/"))
+                .expiration(one -> one.days(30))
+                .build();
+    live.client()
+        .putBucketLifecycleConfiguration(one ->
+            one.bucket("rules")
+                .lifecycleConfiguration(
+                    all -> all.rules(expiring.apply("site"), expiring.apply("logs"))));
+    assertThat(store.harmfulRules()).contains(List.of("site"));
+  }
+}

@@ -1,0 +1,274 @@
+package io.backstay.nbd;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.Role;
+import io.backstay.net.CertifiedGroup;
+import io.backstay.net.Credentials;
+import io.backstay.pki.CertificateAuthority;
+import io.backstay.pki.ClientFiles;
+import io.backstay.pki.FixedTime;
+import io.backstay.seam.Time;
+import io.backstay.twin.Prerequisites;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.Period;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** TLS with real clients, on an address that is not loopback (rule K5). */
+@Timeout(120)
+class NbdTlsIT {
+  private static final int SIZE_BYTES = 8 << 20;
+
+  @TempDir Path directory;
+  private CertifiedGroup group;
+  private NbdServer server;
+  private NbdListener listener;
+  private volatile boolean isOperator = true;
+
+  @BeforeEach
+  void serve() throws IOException {
+    group = new CertifiedGroup("group", Files.createDirectory(directory.resolve("ca")));
+    Credentials own = group.credentials("s0", Role.STORAGE);
+    server =
+        new NbdServer(
+            Time.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry(), own, _ -> isOperator);
+    server.add(new MemoryExport(Served.NAME, SIZE_BYTES), WriteCache.DURABLE);
+    server.add(new MemoryExport("secret", SIZE_BYTES), WriteCache.DURABLE);
+    listener = server.listenTcp("0.0.0.0:0", any -> true);
+  }
+
+  @AfterEach
+  void stop() {
+    server.close();
+    group.close();
+  }
+
+  /** A directory of certificates in the form that libnbd expects. */
+  private Path certificates(Role role) throws IOException {
+    Credentials credentials = group.credentials("x0", role);
+    Path files = Files.createDirectories(directory.resolve("pki-" + role));
+    Files.copy(credentials.ca(), files.resolve("ca-cert.pem"));
+    Files.copy(credentials.certificate(), files.resolve("client-cert.pem"));
+    Files.copy(credentials.key(), files.resolve("client-key.pem"));
+    return files;
+  }
+
+  /** The same for an NBD client, which may use these volumes. */
+  private Path client(CertifiedGroup of, String... volumes) throws IOException {
+    return client(of, 1, volumes);
+  }
+
+  private Path client(CertifiedGroup of, long born, String... volumes) throws IOException {
+    Path files = directory.resolve("pki-%d-%s".formatted(born, String.join("-", volumes)));
+    Map<String, Long> all = new HashMap<>();
+    for (String volume : volumes) all.put(volume, born);
+    of.ca().issueClient("host1", all, Period.ofDays(1), new ClientFiles(files));
+    return files;
+  }
+
+  private Path client() throws IOException {
+    return client(group, Served.NAME);
+  }
+
+  private String uri(String scheme, String export, String query) {
+    String port = listener.address().substring(listener.address().lastIndexOf(':'));
+    return scheme + "://127.0.0.1" + port + "/" + export + query;
+  }
+
+  private String uri(String export, Path certificates) {
+    return uri("nbds", export, "?tls-certificates=" + certificates);
+  }
+
+  @Test
+  void aCertificateThatMayUseTheVolumeIsServed() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo", "nbdcopy");
+    String uri = uri(Served.NAME, client());
+    assertThat(NbdTools.run("nbdinfo", uri))
+        .contains("using structured packets")
+        .contains("with TLS")
+        // Rule L8: false for remote clients. This client uses loopback, which counts as local.
+        .contains("can_multi_conn: true");
+    byte[] bytes = new byte[SIZE_BYTES];
+    for (int i = 0; i < bytes.length; i++) bytes[i] = (byte) (i * 7 + i / 4096);
+    Path in = Files.write(directory.resolve("in"), bytes);
+    Path out = directory.resolve("out");
+    NbdTools.run("nbdcopy", "--flush", "--connections=4", in.toString(), uri);
+    NbdTools.run("nbdcopy", "--connections=4", uri, out.toString());
+    assertThat(Files.mismatch(in, out)).isEqualTo(-1);
+  }
+
+  @Test
+  void aClientSeesNoOtherVolume() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    Path certificates = client();
+    assertThat(NbdTools.run("nbdinfo", "--list", uri("", certificates)))
+        .contains("export=\"vol0\"")
+        .doesNotContain("secret");
+    NbdTools.Outcome refused = NbdTools.outcome("nbdinfo", uri("secret", certificates));
+    assertThat(refused.exit()).isNotZero();
+    assertThat(refused.text()).contains("for export: secret");
+    // The client cannot find out whether a volume exists.
+    NbdTools.Outcome unknown = NbdTools.outcome("nbdinfo", uri("nothing", certificates));
+    assertThat(refused.text().replace("secret", "nothing")).isEqualTo(unknown.text());
+  }
+
+  @Test
+  void aClientWithOneVolumeNeedNotNameIt() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    assertThat(NbdTools.run("nbdinfo", "--size", uri("", client(group, "secret"))))
+        .isEqualToIgnoringNewLines(String.valueOf(SIZE_BYTES));
+  }
+
+  @Test
+  void aCertificateMayAllowSeveralVolumes() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    Path certificates = client(group, Served.NAME, "secret", "later");
+    NbdTools.run("nbdinfo", uri(Served.NAME, certificates));
+    NbdTools.run("nbdinfo", uri("secret", certificates));
+    assertThat(NbdTools.outcome("nbdinfo", uri("later", certificates)).exit()).isNotZero();
+  }
+
+  @Test
+  void qemuFindsItsCertificateInTheSameDirectory() throws Exception {
+    Prerequisites.requirePrograms("qemu-img");
+    String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
+    String image = "driver=nbd,host=localhost,port=" + port + ",tls-creds=tls0,export=";
+    String credentials = "tls-creds-x509,id=tls0,endpoint=client,dir=" + client();
+    String[] command = {
+      "qemu-img", "info", "--object", credentials, "--image-opts", image + "vol0"
+    };
+    assertThat(NbdTools.run(command)).contains("8 MiB");
+    command[5] = image + "secret";
+    assertThat(NbdTools.outcome(command).exit()).isNotZero();
+  }
+
+  @Test
+  void anOperatorMayUseAllVolumesAndAServerNone() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    for (Role role : Role.values()) {
+      if (role == Role.CLIENT) continue;
+      NbdTools.Outcome outcome = NbdTools.outcome("nbdinfo", uri("secret", certificates(role)));
+      assertThat(outcome.exit() == 0).as(role.word()).isEqualTo(role == Role.OPERATOR);
+    }
+  }
+
+  /** Rule N4: the certificate is still valid. */
+  @Test
+  void aRemovedOperatorIsDisconnectedAndRefused() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo", "nbdcopy");
+    String uri = uri("secret", certificates(Role.OPERATOR));
+    Process writer = new ProcessBuilder("nbdcopy", "-", uri).start(); // waits for its input
+    try {
+      while (server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+      isOperator = false;
+      while (!server.clients("secret").isEmpty()) Time.system().sleep(Duration.ofMillis(20));
+    } finally {
+      writer.destroyForcibly();
+    }
+    assertThat(NbdTools.outcome("nbdinfo", uri).exit()).isNotZero();
+  }
+
+  @Test
+  void anExpiredCertificateIsRefused() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    Time past = new FixedTime(Instant.now().minus(Duration.ofDays(2)));
+    Path files = directory.resolve("pki-past");
+    CertificateAuthority.open(group.ca().certificateFile().getParent(), "group", past)
+        .issueClient("host1", Map.of(Served.NAME, 1L), Period.ofDays(1), new ClientFiles(files));
+    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, files)).exit()).isNotZero();
+  }
+
+  @Test
+  void aCertificateOfAnotherGroupIsRefused() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    try (CertifiedGroup other =
+        new CertifiedGroup("other", Files.createDirectory(directory.resolve("ca2")))) {
+      Path certificates = client(other, Served.NAME);
+      Files.copy(
+          group.ca().certificateFile(),
+          certificates.resolve("ca-cert.pem"),
+          StandardCopyOption.REPLACE_EXISTING);
+      assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, certificates)).exit()).isNotZero();
+    }
+  }
+
+  @Test
+  void nobodyIsServedWithoutACertificate() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    Path onlyCa = Files.createDirectory(directory.resolve("only-ca"));
+    Files.copy(group.ca().certificateFile(), onlyCa.resolve("ca-cert.pem"));
+    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, onlyCa)).exit()).isNotZero();
+  }
+
+  /** Every user of the host can reach loopback (rule U7). */
+  @Test
+  void aCertificateIsRequiredEvenOnLoopback() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    listener = server.listenTcp("127.0.0.1:0", any -> true);
+    assertThat(NbdTools.run("nbdinfo", uri(Served.NAME, client()))).contains("with TLS");
+    String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
+    try (RawClient plain =
+        RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
+      RawClient.Reply refused =
+          plain.option(NbdProtocol.OPT_GO, RawClient.wish(Served.NAME)).getLast();
+      assertThat(refused.type()).isEqualTo(NbdProtocol.REP_ERR_TLS_REQD);
+      assertThat(refused.text()).contains("use the Unix socket");
+    }
+  }
+
+  /** Rule U8: the name may later belong to another volume, or to an export. */
+  @Test
+  void aCertificateIsBoundToTheVolumeNotToItsName() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    assertThat(NbdTools.outcome("nbdinfo", uri(Served.NAME, client(group, 2, Served.NAME))).exit())
+        .as("of an earlier volume")
+        .isNotZero();
+    MemoryExport point =
+        new MemoryExport("point", SIZE_BYTES) {
+          @Override
+          public Optional<Long> born() {
+            return Optional.empty();
+          }
+        };
+    server.add(point, WriteCache.DURABLE);
+    assertThat(NbdTools.outcome("nbdinfo", uri("point", client(group, "point"))).exit())
+        .isNotZero();
+    NbdTools.run("nbdinfo", uri("point", certificates(Role.OPERATOR)));
+  }
+
+  @Test
+  void noClientIsServedWithoutTls() throws Exception {
+    Prerequisites.requirePrograms("nbdinfo");
+    NbdTools.Outcome refused = NbdTools.outcome("nbdinfo", uri("nbd", Served.NAME, ""));
+    assertThat(refused.exit()).isNotZero();
+    assertThat(refused.text()).contains("TLS");
+  }
+
+  @Test
+  void plaintextSentAfterStartTlsIsNeverTreatedAsEncrypted() throws Exception {
+    String port = listener.address().substring(listener.address().lastIndexOf(':') + 1);
+    try (RawClient client =
+        RawClient.greeted(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)))) {
+      ByteBuffer both = ByteBuffer.allocate(32);
+      both.put(NbdSocket.option(NbdProtocol.OPT_STARTTLS, new byte[0]).flip());
+      both.put(NbdSocket.option(NbdProtocol.OPT_LIST, new byte[0]).flip());
+      client.send(both);
+      assertThat(client.isClosed()).isTrue();
+    }
+  }
+}

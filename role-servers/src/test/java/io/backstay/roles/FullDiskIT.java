@@ -1,0 +1,246 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.OperationReport;
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.Point;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Shipping;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.AppendFile;
+import io.backstay.seam.Directory;
+import io.backstay.wire.Command;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The disk of an archive is full (rule X11). */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class FullDiskIT {
+  private static final int BYTES = 64 * MIB;
+  private static final long RESERVED = MIB;
+
+  /** Each transfer writes some data before it stops. */
+  private static final long ROOM = BYTES / 2;
+
+  /** Data in flight when the disk fills up. */
+  private static final long IN_FLIGHT = 16L * MIB;
+
+  private final JumpingTime time = new JumpingTime(FasterTime.by(20));
+  private final TwinGroup group = new TwinGroup(time);
+  private int runs;
+
+  @BeforeEach
+  void begin() throws Exception {
+    group.archive.reservedBytes = RESERVED;
+    group.archive.disk.capacity(200L * MIB);
+    group.start();
+  }
+
+  @AfterEach
+  void stop() {
+    group.die();
+  }
+
+  private Directory others() {
+    return group.archive.disk.directory("/others");
+  }
+
+  /** Fills the disk, as other programs may do. */
+  private void leave(long bytes) throws IOException {
+    try (AppendFile file = others().append("file")) {
+      file.allocate(others().usableBytes() - bytes);
+    }
+  }
+
+  private OperationReport run(Work work) throws Exception {
+    String operation = "work/" + ++runs;
+    group.archive.start(operation, 3, work);
+    return group.archive.await(operation);
+  }
+
+  private void done(Work work) throws Exception {
+    OperationReport report = run(work);
+    assertThat(report.state()).as("%s", report).isEqualTo(State.DONE);
+  }
+
+  private List<Long> gids() throws Exception {
+    return group.points().stream().map(Point::gid).toList();
+  }
+
+  // ---- transfers
+
+  private void continues(Work work) throws Exception {
+    group.addVolume(BYTES, 1);
+    long first = group.backUp("run/first", 2).gid();
+    group.rewriteSource(BYTES, 2);
+    leave(ROOM);
+    group.storage.start("run/second", 3, work);
+    LoggedSource.await(() ->
+        group
+            .storage
+            .watch("run/second")
+            .waiting()
+            .filter(waiting -> waiting.cause().contains("no space"))
+            .isPresent());
+    assertThat(others().usableBytes()).as("bulk leaves room").isGreaterThan(MIB);
+    assertThat(group.archive.disk.directory("/state").sizeBytes("reserved-space"))
+        .isEqualTo(RESERVED);
+    done(new Work.Verify(first, 0));
+
+    others().delete("file");
+    OperationReport done = group.storage.await("run/second");
+    assertThat(done.state()).as("%s", done).isEqualTo(State.DONE);
+    assertThat(done.bytesResent()).isLessThan(IN_FLIGHT);
+    long gid = ((WorkResult.BackedUp) done.result().orElseThrow()).gid();
+    assertThat(group.restored("restore/second", gid, "/restore/second"))
+        .isEqualTo(TwinGroup.read(group.storage.disk, TwinGroup.SOURCE));
+  }
+
+  @Test
+  void aHashBackupSparesTheReserveAndResumesWhereItStopped() throws Exception {
+    continues(new Work.HashBackup("a0", group.archive.address, 0));
+  }
+
+  @Test
+  void aFullBackupSparesTheReserveAndResumesWhereItStopped() throws Exception {
+    continues(group.backup());
+  }
+
+  // ---- freeing space
+
+  /** Makes points with this number of changes each, and fills the rest of the disk completely. */
+  private LoggedSource full(int points, int changes) throws Exception {
+    LoggedSource source = new LoggedSource(group, 8 * MIB);
+    group.proxy.start();
+    source.add(Shipping.by(List.of("p0")));
+    source.fill();
+    source.backUp("run/full");
+    for (int i = 0; i < points; i++) {
+      time.jump(Duration.ofHours(12));
+      source.write(changes);
+      source.snapshotWithoutLabel("point" + i);
+    }
+    source.awaitPoint(source.newest());
+    leave(0);
+    return source;
+  }
+
+  private OperationReport delete(long gid) throws Exception {
+    String point = Long.toString(gid);
+    return run(
+        new Work.DeletePoint(
+            gid, Optional.of(TwinGroup.grant("delete-point", point, "nonce" + gid))));
+  }
+
+  @Test
+  void aPointIsRestoredFromAFullDisk() throws Exception {
+    LoggedSource source = full(4, 5);
+    String path = "/restore/elsewhere";
+    done(
+        TwinGroup.restore(
+            source.newest(),
+            path,
+            Optional.of(new Work.Receiver("s0", group.storage.address)),
+            Work.Overwrite.ONLY_EMPTY,
+            Optional.empty()));
+    assertThat(TwinGroup.read(group.storage.disk, path)).isEqualTo(source.model);
+  }
+
+  @Test
+  void smallPointsAreDeletedOnAFullDisk() throws Exception {
+    full(4, 2);
+    List<Long> gone = gids().subList(1, 3);
+    for (long gid : gone) {
+      OperationReport report = delete(gid);
+      assertThat(report.state()).as("%s", report).isEqualTo(State.DONE);
+    }
+    assertThat(gids()).doesNotContainAnyElementsOf(gone);
+  }
+
+  /** Rule G3. */
+  @Test
+  void diffsWaitAtTheProxyAndPointsCanBeDeletedWhenInodesRunOut() throws Exception {
+    group.archive.die();
+    group.archive.disk.inodes(500);
+    group.archive.start();
+    LoggedSource source = full(4, 2);
+    others().delete("file");
+    for (int i = 0; others().inodes().orElseThrow().free() > 0; i++)
+      others().append("file" + i).close();
+    source.write(2);
+    source.snapshotWithoutLabel("waiting");
+    LoggedSource.await(() ->
+        group
+            .proxy
+            .service
+            .answer(TwinGroup.OPERATOR, new Command.ListVolumes())
+            .toString()
+            .contains("free inodes"));
+    assertThat(delete(gids().get(1)).state()).isEqualTo(State.DONE);
+    for (int i = 0; i < 100; i++) others().delete("file" + i);
+    source.awaitPoint(source.newest());
+    source.assertRestored(source.newest());
+  }
+
+  /** Regression test: the deletion waited for the space that it was meant to free. */
+  @Test
+  void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
+    LoggedSource source = full(4, 60);
+    List<Long> before = gids();
+    // The storage server also creates restore points on a timer. This test knows the expected
+    // contents only for the snapshots that it took itself, so it chooses among those.
+    List<Long> snapshots = source.history.keySet().stream().sorted().toList();
+    long first = snapshots.getFirst();
+    long oldest = snapshots.get(2);
+    group.archive.service.answer(
+        TwinGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
+    String kept = "%d-%d".formatted(first, oldest);
+    OperationReport report =
+        run(new Work.Merge(first, oldest, Optional.of(TwinGroup.grant("merge", kept, "merge"))));
+    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(RefusalCode.TOO_SMALL);
+    assertThat(report.refusal().orElseThrow().next()).contains("backstay apply");
+    assertThat(gids()).isEqualTo(before);
+
+    done(
+        new Work.Apply(
+            oldest, Optional.of(TwinGroup.grant("apply", Long.toString(oldest), "apply"))));
+    assertThat(gids()).isEqualTo(before.subList(before.indexOf(oldest), before.size()));
+    assertThat(others().usableBytes()).isGreaterThan(MIB);
+    others().delete("file");
+    source.assertRestored(oldest);
+  }
+
+  @Test
+  void aPolicyFreesSpaceOnAFullDisk() throws Exception {
+    full(24, 60);
+    List<Long> before = gids();
+    done(
+        TwinGroup.setRetention(
+            new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC), "retain"));
+    done(new Work.Retain());
+    List<Long> after = gids();
+    assertThat(after).as("the oldest went").doesNotContainAnyElementsOf(before.subList(0, 5));
+    assertThat(after)
+        .as("the others wait")
+        .isEqualTo(before.subList(before.size() - after.size(), before.size()));
+    assertThat(others().usableBytes()).isGreaterThan(MIB);
+  }
+
+  @Test
+  void aVolumeIsClearedOnAFullDisk() throws Exception {
+    full(4, 5);
+    done(new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", "", "clear"))));
+    assertThat(others().usableBytes()).isGreaterThan(8L * MIB);
+  }
+}

@@ -1,0 +1,329 @@
+package io.backstay.roles;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.archive.images.OldSidecars;
+import io.backstay.chain.Diff;
+import io.backstay.model.Heal;
+import io.backstay.model.OperationReport;
+import io.backstay.model.Point;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Signed;
+import io.backstay.model.VerifySource;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.Directory;
+import io.backstay.twin.Brief;
+import io.backstay.wire.Command;
+import io.backstay.wire.Payload;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Damaged data at one archive is replaced with data from another (rule P19). */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class HealingIT extends TwoArchives {
+  private static final String VOLUME = "/state/volumes/vol0/";
+  private static final String IMAGE = VOLUME + "image-000000.raw";
+  private static final String SUMS = VOLUME + "image-000000.sums";
+
+  /** After the headers of a wdiff. */
+  private static final long IN_A_PAYLOAD = 32 + 4096 + 100;
+
+  private int runs;
+
+  @Override
+  @BeforeEach
+  void begin() throws Exception {
+    super.begin();
+    replicated();
+  }
+
+  /** The newest diff with some data that both archives have. */
+  private String commonDiff() throws Exception {
+    Directory mine = group.archive.disk.directory(VOLUME + "diffs");
+    List<String> others = group.otherArchive.disk.directory(VOLUME + "diffs").list();
+    List<String> common =
+        mine.list().stream().filter(it -> it.endsWith(".wdiff") && others.contains(it)).toList();
+    for (String name : common.reversed())
+      if (mine.read(name).length > IN_A_PAYLOAD) return VOLUME + "diffs/" + name;
+    throw new AssertionError("no diff of both in " + common);
+  }
+
+  private static String name(String path) {
+    return path.substring(path.lastIndexOf('/') + 1);
+  }
+
+  private OperationReport run(Work work) throws Exception {
+    String operation = "heal%d/a0".formatted(++runs);
+    group.archive.start(operation, 0, work);
+    return group.archive.await(operation);
+  }
+
+  private Optional<ReportedProblem> trouble() throws Exception {
+    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst().troubles().stream().findFirst();
+  }
+
+  /** Any known damage to the data that new points need. */
+  private Optional<String> damage() throws Exception {
+    Reply reply = group.archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst().archive().orElseThrow().damage();
+  }
+
+  private void assertAllAreRight() throws Exception {
+    for (Point point : group.points()) {
+      OperationReport report = run(new Work.Verify(point.gid(), 0));
+      assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+      if (source.history.containsKey(point.gid())) source.assertRestored(point.gid());
+    }
+  }
+
+  @Test
+  void damagedDiffsAndImagesAreRepairedFromTheOtherArchive() throws Exception {
+    String diff = commonDiff();
+    group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
+    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
+    long newest = group.points().getLast().gid();
+    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.DAMAGED);
+    assertThat(trouble().orElseThrow().found())
+        .startsWith("stored data on a0 is damaged")
+        .contains("point " + newest)
+        .contains(name(diff));
+
+    OperationReport healed = run(new Heal("a1"));
+    assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
+    assertThat(((WorkResult.Healed) healed.result().orElseThrow()).healed()).isEqualTo(3);
+    assertThat(trouble()).isEmpty();
+    assertAllAreRight();
+    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed()).isZero();
+    group.archive.dieAndStart();
+    assertAllAreRight();
+  }
+
+  /** The apply gives the image a later time, but it is not a new backup. */
+  @Test
+  void anApplyDoesNotHideKnownDamage() throws Exception {
+    group.archive.disk.rot(IMAGE, 11 * TwinGroup.MIB, 7);
+    long first = group.points().getFirst().gid();
+    assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
+    group.archive.disk.rot(
+        IMAGE, 11 * TwinGroup.MIB, 7); // Undo the damage, or the apply might notice it.
+    snapshots(1);
+    long gid = replicated().gid();
+    Signed grant = TwinGroup.grant("apply", Long.toString(gid), "apply");
+    done(group.archive, new Work.Apply(gid, Optional.of(grant)), 100);
+    assertThat(damage()).isPresent();
+  }
+
+  @Test
+  void dataDamagedAtBothArchivesIsReportedAndLeftAlone() throws Exception {
+    String diff = commonDiff();
+    group.archive.disk.rot(diff, IN_A_PAYLOAD, 3);
+    group.otherArchive.disk.rot(diff, IN_A_PAYLOAD, 3);
+    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    OperationReport report = run(new Heal("a1"));
+    assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.REFUSED);
+    assertThat(report.refusal().orElseThrow().found())
+        .startsWith("healed: 1 blocks")
+        .contains(name(diff));
+    assertThat(group.archive.disk.directory(VOLUME + "diffs").list()).contains(name(diff));
+    long first = group.points().getFirst().gid();
+    assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.DONE);
+  }
+
+  private void delete(TwinGroup.Server server, String path) throws Exception {
+    Directory directory = server.disk.directory(path.substring(0, path.lastIndexOf('/')));
+    directory.delete(name(path));
+    directory.sync();
+  }
+
+  private String sidecarOf(String diff) throws Exception {
+    long gid = Diff.parse(name(diff)).orElseThrow().from().begin();
+    return VOLUME
+        + "diffs/"
+        + group.archive.disk.directory(VOLUME + "diffs").list().stream()
+            .filter(it -> it.matches("\\d+-%d-\\d+\\.side".formatted(gid)))
+            .findFirst()
+            .orElseThrow();
+  }
+
+  /** Otherwise, verify, restore and heal would wait for the file forever. */
+  @Test
+  void aMissingFileIsDamage() throws Exception {
+    long newest = group.points().getLast().gid();
+    deleteSums(group.archive);
+    assertDamaged(newest, SUMS);
+    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    delete(group.archive, IMAGE);
+    assertDamaged(newest, IMAGE);
+    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    String diff = commonDiff();
+    String sidecar = sidecarOf(diff);
+    for (String file : List.of(diff, sidecar)) {
+      delete(group.archive, file);
+      assertDamaged(newest, file);
+    }
+  }
+
+  private void assertDamaged(long gid, String file) throws Exception {
+    OperationReport report = run(new Work.Verify(gid, 0));
+    assertThat(TwinGroup.refusal(report)).as("%s", report).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(report.refusal().orElseThrow().found()).contains(name(file));
+  }
+
+  private void deleteSums(TwinGroup.Server server) throws Exception {
+    for (String file : List.of(SUMS, SUMS + "-copy")) delete(server, file);
+  }
+
+  @Test
+  void anImageThatLostItsDataIsRepairedFromTheOtherArchive() throws Exception {
+    delete(group.archive, IMAGE);
+    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed())
+        .isPositive();
+    assertAllAreRight();
+  }
+
+  /** Rule G8: the previous checksum format remains usable. */
+  @Test
+  void anImageWithChecksumsOfVersion1IsHealed() throws Exception {
+    OldSidecars.downgrade(group.archive.disk.directory(VOLUME), name(SUMS));
+    for (String file : List.of(SUMS, SUMS + "-copy")) group.archive.disk.rot(file, 4096 + 130, 0);
+    delete(group.archive, IMAGE);
+
+    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+
+    assertAllAreRight();
+  }
+
+  /** No other archive has an image with the same data at the damaged position. */
+  @Test
+  void anImageThatWasReadWhileClientsWroteIsHealed() throws Exception {
+    Client client = new Client();
+    group.archive.saying = _ -> client.write();
+    source.backUp("run/written");
+    client.stop();
+    snapshots(1);
+    replicated();
+    String image = VOLUME + "image-000001.raw";
+    for (long offset = 0; offset < BYTES; offset += Payload.CHECKSUM_BLOCK)
+      group.archive.disk.rot(image, offset + 1000, 1);
+    OperationReport healed = run(new Heal("a1"));
+    assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
+    assertAllAreRight();
+  }
+
+  private final class Client {
+    private boolean stopped;
+
+    synchronized void write() {
+      try {
+        if (!stopped) source.write(30);
+      } catch (Exception e) {
+        throw new AssertionError(e);
+      }
+    }
+
+    synchronized void stop() {
+      stopped = true;
+    }
+  }
+
+  @Test
+  void aDiffThatCannotBeReadIsReplicatedAgain() throws Exception {
+    delete(group.archive, sidecarOf(commonDiff()));
+    long newest = replicas().getLast().gid();
+    assertThat(TwinGroup.refusal(run(new Work.Verify(newest, 0)))).isEqualTo(RefusalCode.CORRUPT);
+    OperationReport report = run(new Heal("a1"));
+    assertThat(report.refusal().orElseThrow().next())
+        .contains("backstay replicate vol0 --to a0 --archive a1");
+    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    assertThat(run(new Heal("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(trouble()).isEmpty();
+    assertAllAreRight();
+  }
+
+  /** The advice must not be to repeat the same command, which cannot help. */
+  @Test
+  void damageThatCannotBeHealedNeedsABackup() throws Exception {
+    long first = group.points().getFirst().gid();
+    deleteSums(group.archive);
+    deleteSums(group.otherArchive);
+    assertThat(TwinGroup.refusal(run(new Work.Verify(first, 0)))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(damage().orElseThrow()).contains("image-000000.sums");
+    assertThat(TwinGroup.refusal(run(new Heal("a1")))).isEqualTo(RefusalCode.CORRUPT);
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.NOT_HEALED);
+    source.backUp("run/full2");
+    assertThat(trouble()).isEmpty();
+    assertThat(run(new VerifySource(0)).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(trouble()).as("of points that nothing can heal").isEmpty();
+    snapshots(1);
+    source.assertRestored(source.newest());
+  }
+
+  /** The older points stay at their archive. The other archive gets the newest one. */
+  @Test
+  void anEmptyArchiveIsFilledFromOneThatHasDamagedPoints() throws Exception {
+    group.archive.disk.rot(commonDiff(), IN_A_PAYLOAD, 1);
+    group.otherArchive.die();
+    group.otherArchive.loseDisk();
+    group.otherArchive.start();
+    done(group.otherArchive, TwinGroup.add(record), 40);
+    Work replicate = Brief.replicate("a1", 0);
+    assertThat(TwinGroup.refusal(run(replicate))).isEqualTo(RefusalCode.CORRUPT);
+    source.backUp("run/full2");
+    OperationReport report = run(replicate);
+    assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+    assertThat(replicas().getLast().gid()).isEqualTo(group.points().getLast().gid());
+  }
+
+  /** The damaged file is kept, but does not block the good copy. */
+  @Test
+  void aDiffThatLostItsSidecarIsRecoveredFromTheOtherArchive() throws Exception {
+    String diff = commonDiff();
+    delete(group.archive, sidecarOf(diff));
+    group.archive.dieAndStart();
+    long newest = replicas().getLast().gid();
+    assertThat(gids(group.points())).doesNotContain(newest);
+    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    assertThat(gids(group.points())).contains(newest);
+    assertThat(((WorkResult.Healed) run(new Heal("a1")).result().orElseThrow()).healed()).isZero();
+    assertAllAreRight();
+    group.archive.dieAndStart();
+    assertAllAreRight();
+  }
+
+  /** If no other archive can help, the source still has the data of the newest state. */
+  @Test
+  void aHashBackupCreatesCorrectNewPoints() throws Exception {
+    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    long old = group.points().getFirst().gid();
+    assertThat(damage()).isEmpty();
+    assertThat(TwinGroup.refusal(run(new Work.Verify(old, 0))))
+        .isEqualTo(RefusalCode.VERIFICATION_FAILED);
+    assertThat(damage().orElseThrow()).contains("point %d of vol0 is damaged".formatted(old));
+    var backup = new Work.HashBackup("a0", group.archive.address, 0);
+    long gid = ((WorkResult.BackedUp) done(group.storage, backup, 30)).gid();
+    source.awaitPoint(gid);
+    snapshots(1);
+    source.assertRestored(source.newest());
+    assertThat(damage()).isEmpty();
+    assertThat(run(new Work.Verify(old, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
+  }
+
+  @Test
+  void damageInAnOlderImageDoesNotAffectNewPoints() throws Exception {
+    source.backUp("run/full2");
+    snapshots(1);
+    group.archive.disk.rot(IMAGE, 5 * TwinGroup.MIB + 70_000, 1);
+    long old = group.points().getFirst().gid();
+    assertThat(run(new Work.Verify(old, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
+    assertThat(damage()).isEmpty();
+  }
+}

@@ -1,0 +1,318 @@
+package io.backstay.roles;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.OperationReport;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Shipping;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.Directory;
+import io.backstay.twin.FileDamage;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * A storage's metadata for a volume is lost or outdated, but the data still exists. No writes are
+ * lost, and a hash backup protects the volume again (rule H1).
+ */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class LostMetadataIT extends TornLog {
+  private static final String DEVICE = "/dev/data";
+  private static final List<String> MEMORY = List.of("metadata", "cuts", "log-state");
+
+  LostMetadataIT() throws Exception {
+    group.storage.disk.directory("/dev").list();
+    group.storage.disk.devices().create(DEVICE, BYTES).close();
+    source.device = DEVICE;
+  }
+
+  private Directory own() throws Exception {
+    return group.storage.disk.directory("/state/volumes/vol0");
+  }
+
+  private Optional<ReportedProblem> trouble() throws Exception {
+    Reply.Volumes volumes =
+        (Reply.Volumes) group.storage.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return volumes.volumes().getFirst().troubles().stream().findFirst();
+  }
+
+  /** Repeats 'volume add' at the storage. */
+  private void addAgain() throws Exception {
+    OperationReport report = again();
+    assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+  }
+
+  private OperationReport again() throws Exception {
+    group.storage.start(
+        "add/again", 3, TwinGroup.add(source.record(1, BYTES, Shipping.by(List.of("p0")))));
+    return group.storage.await("add/again");
+  }
+
+  /** Makes some points that the archive does not get yet. */
+  private void sendToTheProxyAlone() throws Exception {
+    group.wire.partition("p0", "a0", new Random(1));
+    for (int i = 0; i < 3; i++) {
+      source.write(20);
+      source.snapshot("run/late" + i);
+    }
+    LoggedSource.await(
+        () -> source.shipping().sent().stream().anyMatch(cut -> cut.gid() >= source.newest()));
+  }
+
+  private void mendAndLetTheProxyGoOn() throws Exception {
+    OperationReport report = hashBackup();
+    assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+    group.wire.heal("p0", "a0");
+    source.awaitPoint(source.newest());
+    assertAllRestored();
+  }
+
+  private void loseCuts() throws Exception {
+    group.storage.die();
+    own().delete("cuts");
+    group.storage.start();
+    LoggedSource.await(() -> trouble().isPresent());
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
+    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+  }
+
+  @Test
+  void allWritesSurviveTheLossOfTheCuts() throws Exception {
+    source.write(20);
+    loseCuts();
+    catchUp();
+    assertAllRestored();
+  }
+
+  /** The cuts file lost its end. The log and the data are intact, so no loss has to be accepted. */
+  @Test
+  void aVolumeWithOldCutsIsServedAndAHashBackupClosesTheGap() throws Exception {
+    byte[] old = own().read("cuts");
+    reset();
+    catchUp();
+    source.write(20);
+    group.storage.die();
+    own().publish("cuts", old);
+    group.storage.start();
+    source.logFacts();
+    catchUp();
+    assertAllRestored();
+  }
+
+  /**
+   * Regression test: the storage was mistaken for an older copy, and a recovery overwrote its
+   * newest writes.
+   */
+  @Test
+  void aFlippedBitInTheNewestCutIsNotMistakenForARollback() throws Exception {
+    writeAndTakeASnapshot();
+    source.write(20);
+    group.storage.die();
+    byte[] cuts = own().read("cuts");
+    cuts[cuts.length - 3] ^= 1;
+    own().publish("cuts", cuts);
+    group.storage.start();
+    assertThat(source.logFacts().putBack()).isEmpty();
+    catchUp();
+    assertAllRestored();
+  }
+
+  @Test
+  void aDamagedLogStopsTheBackupAndAHashBackupClosesTheGap() throws Exception {
+    group.proxy.die();
+    writeWithoutProxy();
+    byte[] lost = new byte[4096];
+    new Random(3).nextBytes(lost);
+    source.put(0, lost);
+    source.snapshot("run/damaged");
+    long never = source.newest();
+    String log = group.ownPlace().log();
+    int at = find(lost, TwinGroup.read(group.storage.disk, log));
+    group.storage.disk.rot(log, at + 100, 1);
+    group.proxy.start();
+    LoggedSource.await(() -> source.logFacts().shipping().isEmpty());
+    source.history.remove(never);
+    catchUp();
+    assertAllRestored();
+  }
+
+  /** A point before the damage, which the archive must get. */
+  private void writeWithoutProxy() throws Exception {
+    source.write(20);
+    source.snapshot("run/whole");
+  }
+
+  private static int find(byte[] part, byte[] whole) {
+    for (int at = 0; at < whole.length; at += part.length)
+      if (Arrays.equals(part, 0, part.length, whole, at, at + part.length)) return at;
+    throw new AssertionError("it is not in the log");
+  }
+
+  /** Late diffs from the old log are different points from those of the new log. */
+  @Test
+  void diffsLeftAtAProxyAreNotMistakenForNewOnes() throws Exception {
+    sendToTheProxyAlone();
+    loseCuts();
+    mendAndLetTheProxyGoOn();
+  }
+
+  @Test
+  void aVolumeWithoutMetadataIsAddedAgainAndItsLogContinues() throws Exception {
+    source.write(20);
+    group.storage.die();
+    for (String name : List.of("metadata", "metadata-copy")) own().delete(name);
+    group.storage.start();
+    addAgain();
+    assertAllRestored();
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+  }
+
+  /** The log of its old cuts was already sent and released. */
+  @Test
+  void outdatedMetadataIsDetected() throws Exception {
+    Map<String, byte[]> old = new HashMap<>();
+    for (String name : MEMORY) old.put(name, own().read(name));
+    writeAndTakeASnapshot();
+    sendToTheProxyAlone();
+    LoggedSource.await(() -> source.logFacts().usedBytes() == 0);
+    group.storage.die();
+    for (String name : MEMORY) own().publish(name, old.get(name));
+    group.storage.start();
+    source.write(20);
+    LoggedSource.await(() -> !source.logFacts().protectedNow());
+    mendAndLetTheProxyGoOn();
+  }
+
+  /** The log is lost, too, with the writes that were not on the device yet. */
+  @Test
+  void aDeviceWithoutItsDirectoryIsAddedAgainUnchanged() throws Exception {
+    source.write(20);
+    group.storage.die();
+    for (String name : own().list()) own().delete(name);
+    source.model = TwinGroup.read(group.storage.disk, DEVICE);
+    group.storage.start();
+    addAgain();
+    catchUp();
+    assertAllRestored();
+  }
+
+  private void loseDirectory() throws Exception {
+    group.storage.die();
+    for (String name : own().list()) own().delete(name);
+  }
+
+  private void putDevice(byte[] content) throws Exception {
+    try (BlockDevice device = group.storage.disk.devices().openWritable(DEVICE)) {
+      TwinGroup.write(device, content);
+    }
+  }
+
+  /** Regression test: the older data was served and became the newest point. */
+  @Test
+  void dataOlderThanTheBackupsNeedsExplicitAcceptance() throws Exception {
+    byte[] old = source.model.clone();
+    writeAndTakeASnapshot();
+    loseDirectory();
+    putDevice(old);
+    group.storage.start();
+    addAgain();
+    assertThat(source.logFacts().putBack().orElseThrow()).contains("gid " + source.newest());
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.SOURCE_OLD);
+    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    source.model = old;
+    runs++;
+    catchUp();
+    assertAllRestored();
+  }
+
+  /** Regression test: this waited forever. */
+  @Test
+  void nothingIsDecidedIfNoArchiveCanTell() throws Exception {
+    loseDirectory();
+    group.archive.die();
+    group.storage.start();
+    OperationReport report = again();
+    assertThat(TwinGroup.refusal(report)).isEqualTo(RefusalCode.WRONG_STATE);
+    assertThat(report.refusal().orElseThrow().found()).contains("a0");
+  }
+
+  /** Regression test: no command could repair this. */
+  @Test
+  void theLoggedWritesSurviveTheLossOfAllSmallFiles() throws Exception {
+    writeAndTakeASnapshot();
+    group.storage.die();
+    for (String name : own().list()) if (!name.equals("log-device")) own().delete(name);
+    group.storage.start();
+    addAgain();
+    LoggedSource.await(() -> trouble().isPresent());
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.WRITES_MISSING);
+    group.storage.service.answer(OPERATOR, new Command.AcceptLoss("vol0"));
+    catchUp();
+    assertAllRestored();
+  }
+
+  /** Writes that were only in memory are lost only if both copies are damaged. */
+  @ParameterizedTest
+  @EnumSource(FileDamage.class)
+  void allWritesSurviveTheLossOfTheLogState(FileDamage damage) throws Exception {
+    source.write(20);
+    group.storage.die();
+    damage.on(own(), "log-state");
+    group.storage.start();
+    assertAllRestored();
+    group.storage.die();
+    for (String name : List.of("log-state", "log-state-copy")) damage.on(own(), name);
+    group.storage.start();
+    assertAllRestored();
+    assertThat(TwinGroup.refusal(hashBackup())).isEqualTo(RefusalCode.LOG_UNBROKEN);
+  }
+
+  @Test
+  void aDataFileDeletedWhileInUseIsRecovered() throws Exception {
+    group.storage.disk.devices().delete(DEVICE);
+    source.write(20);
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
+    group.storage.service.answer(OPERATOR, new Command.StopVolume("vol0"));
+    assertThat(TwinGroup.read(group.storage.disk, DEVICE)).isEqualTo(source.model);
+    group.storage.service.answer(OPERATOR, new Command.StartVolume("vol0"));
+    assertThat(trouble()).isEmpty();
+    assertAllRestored();
+  }
+
+  /** Regression test: the only suggested command discarded the contents of the data device. */
+  @Test
+  void allWritesSurviveTheLossOfTheLog() throws Exception {
+    own().delete("log-device");
+    source.write(20);
+    assertThat(trouble().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.FILE_DELETED);
+    group.storage.dieAndStart();
+    catchUp();
+    assertAllRestored();
+  }
+
+  /**
+   * Regression test: no command could repair this, although the data device and the tail had
+   * everything.
+   */
+  @ParameterizedTest
+  @EnumSource(names = {"EMPTY", "HALF"})
+  void allWritesSurviveTheLossOfHalfTheLog(FileDamage damage) throws Exception {
+    source.write(20);
+    group.storage.die();
+    damage.on(own(), "log-device");
+    group.storage.start();
+    catchUp();
+    assertAllRestored();
+  }
+}

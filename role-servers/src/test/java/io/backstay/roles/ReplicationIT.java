@@ -1,0 +1,414 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.OperationReport;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Shipping;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.model.WorkResult.Way;
+import io.backstay.seam.BlockDevice;
+import io.backstay.seam.BufferPool;
+import io.backstay.twin.Brief;
+import io.backstay.wire.Command;
+import io.backstay.wire.Message;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A second archive gets the points of the first one (rules X7, R1, R2 and R3). */
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class ReplicationIT extends TwoArchives {
+  @Test
+  void theOtherArchiveGetsEverythingAndLaterOnlyDiffs() throws Exception {
+    begin();
+    assertThat(replicated().way()).isEqualTo(Way.FULL);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+    snapshots(3);
+    WorkResult.Replicated later = replicated();
+    assertThat(later.way()).isEqualTo(Way.DIFFS);
+    assertThat(later.bytesSent()).isLessThan(4 * MIB);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+    assertThat(replicated().way()).isEqualTo(Way.NOTHING);
+    group.otherArchive.dieAndStart();
+    assertReplicasAreRight();
+  }
+
+  /** Rule R2. */
+  @Test
+  void onlyTheNewestPointIsSentOnRequest() throws Exception {
+    begin();
+    replicated(true);
+    assertThat(gids(replicas())).containsExactly(source.newest());
+    snapshots(2);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertReplicasAreRight();
+  }
+
+  /** The point from which the next replication continues is protected (rule R3). */
+  @Test
+  void theCommonPointIsHeldAtTheFirstArchive() throws Exception {
+    begin();
+    replicated();
+    snapshots(2);
+    long newest = source.newest();
+    assertThatThrownBy(() -> group.archive.start("apply", 9, apply(newest)))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            refused -> {
+              assertThat(refused.refusal().code()).isEqualTo(RefusalCode.HELD);
+              assertThat(refused.refusal().found()).contains("replica/a1");
+            });
+    // No replication can continue after the volume was removed.
+    WorkResult cleared = done(group.archive, CLEAR, 9);
+    assertThat(((WorkResult.VolumeCleared) cleared).pointsDestroyed()).isPositive();
+  }
+
+  /** From then on, all points come from the log, so those of the first archive can be applied. */
+  @Test
+  void nothingIsHeldForAnArchiveThatGetsTheLog() throws Exception {
+    begin();
+    synchronize();
+    snapshots(2);
+    done(group.archive, apply(source.newest()), 9);
+  }
+
+  private static final Work CLEAR =
+      new Work.ClearVolume(Optional.of(TwinGroup.grant("clear-volume", "", "nonce")));
+
+  private static Work apply(long gid) {
+    return new Work.Apply(gid, Optional.of(TwinGroup.grant("apply", Long.toString(gid), "nonce")));
+  }
+
+  /** Rule R5. */
+  @Test
+  void aSynchronousArchiveGetsChangesThroughTheLog() throws Exception {
+    begin();
+    synchronize();
+    snapshots(3);
+    LoggedSource.await(() -> gids(replicas()).contains(source.newest()));
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /** Rule R5: the run that wrote the record may have ended before it notified any server. */
+  @Test
+  void theStorageLearnsFromTheCatalogWhichArchivesGetTheLog() throws Exception {
+    begin();
+    replicated();
+    record = record.withArchive("a1");
+    group.record = Optional.of(record);
+    LoggedSource.await(() -> recordVersion(group.storage) == record.version());
+    snapshots(2);
+    LoggedSource.await(() -> gids(replicas()).contains(source.newest()));
+    assertReplicasAreRight();
+  }
+
+  /** Rule R5: even if the archive is dead, which is a reason to stop sending to it. */
+  @Test
+  void noDiffWaitsForAnArchiveThatNoLongerGetsTheLog() throws Exception {
+    begin();
+    synchronize();
+    group.otherArchive.die();
+    snapshots(2);
+    assertThat(spooled()).isPositive();
+    goBy(record.withReplica("a1"));
+    LoggedSource.await(() -> spooled() == 0);
+    group.otherArchive.start();
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /** Rule R9: an archive that never returns or is switched off. */
+  @Test
+  void noDiffWaitsForAnArchiveThatHasLeftTheVolume() throws Exception {
+    begin();
+    synchronize();
+    group.otherArchive.die();
+    snapshots(2);
+    assertThat(spooled()).isPositive();
+    goBy(record.withoutServer("a1"));
+    LoggedSource.await(() -> spooled() == 0);
+    assertThat(gids(group.points())).contains(source.newest());
+  }
+
+  /** Rule R4: one dead archive does not affect the others. */
+  @Test
+  void aDeadArchiveFillsNoSpoolAndCatchesUpWhenItReturns() throws Exception {
+    begin();
+    synchronize();
+    group.otherArchive.die();
+    snapshots(2);
+    assertThat(spooled()).isPositive();
+    // Half of the data that is written.
+    group.proxy.disk.capacity(3 * MIB);
+    for (int i = 0; i < 6; i++) {
+      source.putRandom(0, MIB);
+      snapshots(1);
+    }
+    group.proxy.disk.capacity(Long.MAX_VALUE);
+    group.otherArchive.start();
+    snapshots(1);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /** Rules R4 and G10. Regression test: only 200 diffs were released every 7 days. */
+  @Test
+  void theWholeBacklogOfADeadArchiveIsReleasedAfterSevenDays() throws Exception {
+    begin();
+    synchronize();
+    group.otherArchive.die();
+    for (int i = 0; i < 210; i++) {
+      source.putRandom(0, 512);
+      group.storage.start("run/many" + i, 0, new Work.Snapshot(Optional.empty()));
+      group.storage.await("run/many" + i);
+    }
+    snapshots(1);
+    int all = spooled();
+    assertThat(all).isGreaterThan(210);
+    // Time passes in steps, and stops when the first diffs are released.
+    LoggedSource.await(() -> {
+      if (spooled() < all) return true;
+      time.pass(Duration.ofMinutes(30));
+      return false;
+    });
+    LoggedSource.await(() -> spooled() == 0);
+  }
+
+  /**
+   * The later replication interrupts the earlier one's transfer, which then resumes at the same
+   * position.
+   */
+  @Test
+  void twoConcurrentReplicationsToOneArchiveBothFinish() throws Exception {
+    begin();
+    for (String one : List.of("one", "two")) group.archive.start(one, 0, Brief.replicate("a1", 0));
+    for (String one : List.of("one", "two"))
+      assertThat(group.archive.await(one).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /** For example from a backup of its own. It can then never receive the older point. */
+  @Test
+  void aReplicationIsDoneIfTheOtherArchiveGotALaterPointMeanwhile() throws Exception {
+    begin();
+    goBy(record.withArchive("a1"));
+    group.otherArchive.die();
+    long wanted = source.newest();
+    group.archive.start("early", 0, Brief.replicate("a1", 0));
+    snapshots(1);
+    group.archive.die();
+    group.otherArchive.start();
+    done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 20);
+    LoggedSource.await(() -> !replicas().isEmpty());
+    group.otherArchive.die();
+    group.archive.start();
+    snapshots(1);
+    group.otherArchive.start();
+
+    OperationReport early = group.archive.await("early");
+    assertThat(early.state()).as("%s", early).isEqualTo(OperationReport.State.DONE);
+    assertThat(((WorkResult.Replicated) early.result().orElseThrow()).gid()).isGreaterThan(wanted);
+  }
+
+  /** Rule L9: all archives get the new size first. */
+  @Test
+  void aVolumeThatHasGrownIsReplicatedByDiffs() throws Exception {
+    begin();
+    replicated();
+    int larger = BYTES + 4 * MIB;
+    record = record.withSize(larger);
+    for (TwinGroup.Server server : List.of(group.archive, group.otherArchive, group.storage))
+      done(server, new Work.Resize(TwinGroup.signed(record)), 9);
+    source.model = Arrays.copyOf(source.model, larger);
+    source.putRandom(BYTES, MIB);
+    snapshots(1);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicas().getLast().sizeBytes()).isEqualTo(larger);
+    assertReplicasAreRight();
+  }
+
+  /** Rule R2: a seed disk shipped to the other archive already holds most of the volume. */
+  @Test
+  void dataInTheSeedIsNotSent() throws Exception {
+    begin();
+    byte[] older = source.model.clone();
+    source.putRandom(3 * MIB, MIB);
+    source.snapshot("run/changed");
+    source.awaitPoint(source.newest());
+    try (BlockDevice seed = group.otherArchive.disk.devices().create("/restore/seed", BYTES)) {
+      seed.write(0, BufferPool.aligned(BYTES).put(0, older).limit(BYTES));
+      seed.flush();
+    }
+    Work.Replicate seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/seed"), false);
+    var result = (WorkResult.Replicated) done(group.archive, seeded, 0);
+    assertThat(result.way()).isEqualTo(Way.FULL);
+    assertThat(result.bytesSent()).isBetween((long) MIB, 3L * MIB);
+    assertReplicasAreRight();
+  }
+
+  @Test
+  void aMissingSeedIsRefused() throws Exception {
+    begin();
+    Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/none"), false);
+    group.archive.start("run/seeded", 0, seeded);
+    OperationReport report = group.archive.await("run/seeded");
+    assertThat(report.refusal().orElseThrow().code()).isEqualTo(RefusalCode.NOT_FOUND);
+    assertThat(replicas()).isEmpty();
+  }
+
+  /** Rule U2: being able to start runs is not enough to make a server read other files. */
+  @Test
+  void aSeedIsReadOnlyAfterAnOperatorHasApprovedIt() throws Exception {
+    begin();
+    group.otherArchive.volumeRoots = List.of("/dev");
+    group.otherArchive.dieAndStart();
+    group.otherArchive.disk.devices().create("/restore/seed", BYTES).close();
+    Work seeded = new Work.Replicate("a1", 0, true, Optional.of("/restore/seed"), false);
+    group.archive.start("run/seeded", 0, seeded);
+    assertThat(group.archive.awaitWaiting("run/seeded")).contains("/restore/seed");
+    assertThat(replicas()).isEmpty();
+    group.permitted = List.of(TwinGroup.permission("n4:/restore/seed"));
+    assertThat(group.archive.await("run/seeded").state()).isEqualTo(OperationReport.State.DONE);
+    assertReplicasAreRight();
+  }
+
+  /** The diff of a hash backup is replicated unchanged. */
+  @Test
+  void aGapInTheLogCostsTheReplicaNoMoreThanTheArchive() throws Exception {
+    begin();
+    replicated();
+    source.write(20);
+    group.storage.service.answer(
+        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    done(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 5);
+    snapshots(2);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /** The common points are gone at the first archive, so the differences are sent. */
+  @Test
+  void aReplicaThatWasDownLongerThanTheRetentionGetsTheDifferences() throws Exception {
+    begin();
+    replicated();
+    snapshots(2);
+    long newest = source.newest();
+    // The last replication's hold would block the apply for several days.
+    group.archive.service.answer(TwinGroup.WORKER, new Command.ReleaseHold("replica/a1", "vol0"));
+    done(group.archive, apply(newest), 9);
+    assertThat(replicated().way()).isEqualTo(Way.BRIDGE);
+    assertThat(gids(replicas())).contains(newest);
+    assertReplicasAreRight();
+    snapshots(1);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertReplicasAreRight();
+  }
+
+  /** Both succeed, and neither aborts the other's transfer. */
+  @Test
+  void twoConcurrentReplicationsAreSerialized() throws Exception {
+    begin();
+    Work replicate = Brief.replicate("a1", 0);
+    for (String operation : List.of("one", "other")) group.archive.start(operation, 0, replicate);
+    for (String operation : List.of("one", "other"))
+      assertThat(group.archive.await(operation).state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  /**
+   * Only the first point after the gap is compared. Those before and after it are sent as diffs.
+   */
+  @Test
+  void aGapClosedByAFullBackupIsComparedOnce() throws Exception {
+    begin();
+    replicated();
+    snapshots(3);
+    group.storage.service.answer(
+        OPERATOR, new Command.ResetVolume("vol0", source.logFacts().session()));
+    source.write(20);
+    source.history.put(group.backUp("run/again", 9).gid(), source.model.clone());
+    snapshots(3);
+    int[] images = {0};
+    group.otherArchive.saying =
+        said -> {
+          if (said instanceof Message.ImageResume) images[0]++;
+        };
+    assertThat(replicated().way()).isEqualTo(Way.BRIDGE);
+    assertThat(images[0]).isOne();
+    assertThat(gids(replicas())).isEqualTo(gids(group.points()));
+    assertReplicasAreRight();
+  }
+
+  @Test
+  void aVolumeThatGrowsIsReplicatedWithItsSize() throws Exception {
+    begin();
+    replicated();
+    ProtectionRecord record =
+        source.record(3, BYTES + 2 * MIB, Shipping.by(List.of("p0"))).withReplica("a1");
+    ProtectionRecord grown = record.withVersion(3);
+    for (TwinGroup.Server server : List.of(group.otherArchive, group.archive, group.storage))
+      done(server, TwinGroup.resize(grown), 9);
+    source.model = java.util.Arrays.copyOf(source.model, BYTES + 2 * MIB);
+    source.putRandom(BYTES, MIB);
+    snapshots(2);
+    assertThat(replicated().way()).isEqualTo(Way.DIFFS);
+    assertThat(replicas().getLast().sizeBytes()).isEqualTo(BYTES + 2 * MIB);
+    assertReplicasAreRight();
+  }
+
+  /**
+   * Its image is waiting for the log, so earlier diffs are useless and create no points there. Each
+   * compared point costs a read of the whole volume.
+   */
+  @Test
+  void anArchiveThatCannotUseDiffsSoonGetsTheNewestPoint() throws Exception {
+    begin();
+    goBy(record.withArchive("a1"));
+    snapshots(10);
+    LoggedSource.await(() -> spooled() == 0);
+    group.proxy.die();
+    int[] images = {0};
+    group.otherArchive.saying =
+        said -> {
+          if (said instanceof Message.ImageResume && images[0]++ == 0) write();
+        };
+    done(group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 9);
+    // After a full backup, a1 deletes its older diffs in the background. The replication must not
+    // find them, or it would use them instead of sending images.
+    LoggedSource.await(() -> diffsAtTheOtherArchive() == 0);
+    assertThat(replicas()).isEmpty();
+    replicated();
+    assertThat(images[0]).isBetween(3, 7);
+    assertThat(gids(replicas())).contains(group.points().getLast().gid());
+    assertReplicasAreRight();
+  }
+
+  private long diffsAtTheOtherArchive() throws Exception {
+    return volumeAt(group.otherArchive).archive().orElseThrow().chain().orElseThrow().diffs();
+  }
+
+  private void write() {
+    try {
+      source.write(5);
+    } catch (Exception e) {
+      throw new IllegalStateException(e);
+    }
+  }
+}

@@ -1,0 +1,247 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.chain.Diff;
+import io.backstay.model.Heal;
+import io.backstay.model.OperationReport;
+import io.backstay.model.Point;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Scrub;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.Directory;
+import io.backstay.seam.Time;
+import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.ScrubFacts;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Rules Q1 and Q2: the scrub finds damage in each kind of file, and it is healed or named. */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class ScrubIT extends TwoArchives {
+  private static final String VOLUME = "/state/volumes/vol0/";
+  private static final String IMAGE = VOLUME + "image-000000.raw";
+  private static final String SUMS = VOLUME + "image-000000.sums";
+  private static final long IN_THE_MAP = 4096 + 9;
+  private static final long IN_AN_ENTRY = 8192 + 128 + 9;
+  private static final long IN_A_BLOCK = 5 * MIB + 70_000;
+
+  private final ScrubTime clock = new ScrubTime(time);
+  private int runs;
+
+  @Override
+  Time clock() {
+    return clock;
+  }
+
+  @Override
+  @BeforeEach
+  void begin() throws Exception {
+    super.begin();
+    replicated();
+  }
+
+  private WorkResult.Scrubbed scrub(TwinGroup.Server archive) throws Exception {
+    return (WorkResult.Scrubbed) done(archive, new Scrub(Scrub.Reading.POOL_AND_VOLUME), 0);
+  }
+
+  private OperationReport run(Work work) throws Exception {
+    String operation = "other%d/a0".formatted(++runs);
+    group.archive.start(operation, 0, work);
+    return group.archive.await(operation);
+  }
+
+  static Reply.VolumeFacts facts(TwinGroup.Server archive) throws Exception {
+    Reply reply = archive.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst();
+  }
+
+  private static Optional<ScrubFacts.Damage> damage(TwinGroup.Server archive) throws Exception {
+    return facts(archive).scrub().flatMap(ScrubFacts::damage);
+  }
+
+  private static Optional<String> ofNewPoints(TwinGroup.Server archive) throws Exception {
+    return facts(archive).archive().orElseThrow().damage();
+  }
+
+  /** The largest diff, or its sidecar. */
+  private static String diffFile(TwinGroup.Server archive, boolean sidecar) throws Exception {
+    Directory diffs = archive.disk.directory(VOLUME + "diffs");
+    String largest = "";
+    for (String name : diffs.list())
+      if (name.endsWith(".wdiff")
+          && (largest.isEmpty() || diffs.sizeBytes(name) > diffs.sizeBytes(largest)))
+        largest = name;
+    Optional<String> gids = Diff.parse(largest).map(Diff::gids);
+    for (String name : diffs.list())
+      if (sidecar && DiffSidecar.gidsIn(name).equals(gids)) return VOLUME + "diffs/" + name;
+    return VOLUME + "diffs/" + largest;
+  }
+
+  /** Lets the clock reach the next pass, and waits until that pass is complete. */
+  static void awaitPass(JumpingTime time, TwinGroup.Server archive) throws Exception {
+    LoggedSource.await(() -> facts(archive).scrub().isPresent());
+    Instant before = facts(archive).scrub().orElseThrow().unreadSince();
+    time.jump(Duration.ofDays(8));
+    LoggedSource.await(() -> facts(archive).scrub().orElseThrow().unreadSince().isAfter(before));
+  }
+
+  @Test
+  void damagedSecondCopiesAreRewrittenAtEitherArchive() throws Exception {
+    for (TwinGroup.Server archive : List.of(group.archive, group.otherArchive)) {
+      assertThat(scrub(archive).repaired()).isZero();
+      String sidecar = diffFile(archive, true);
+      List<Map.Entry<String, Long>> places =
+          List.of(
+              Map.entry(SUMS, IN_THE_MAP),
+              Map.entry(SUMS, IN_AN_ENTRY),
+              Map.entry(SUMS + "-copy", IN_THE_MAP),
+              Map.entry(SUMS + "-copy", IN_AN_ENTRY),
+              Map.entry(VOLUME + "image-000000.note", 80L),
+              Map.entry(sidecar, 20L),
+              Map.entry(sidecar, TwinGroup.read(archive.disk, sidecar).length - 9L));
+      for (Map.Entry<String, Long> place : places) {
+        byte[] intact = TwinGroup.read(archive.disk, place.getKey());
+        archive.disk.rot(place.getKey(), place.getValue(), 1);
+        WorkResult.Scrubbed result = scrub(archive);
+        assertThat(result.repaired()).as("%s", place).isEqualTo(1);
+        assertThat(result.damage()).isEmpty();
+        assertThat(TwinGroup.read(archive.disk, place.getKey())).as("%s", place).isEqualTo(intact);
+      }
+      assertThat(facts(archive).troubles()).isEmpty();
+    }
+  }
+
+  /** Any operation rewrites the metadata, so only the scrub that runs by itself can show this. */
+  @Test
+  void eitherCopyOfTheMetadataIsRewritten() throws Exception {
+    TwinGroup.Server archive = group.otherArchive;
+    for (String file : List.of(VOLUME + "metadata", VOLUME + "metadata-copy")) {
+      byte[] intact = TwinGroup.read(archive.disk, file);
+      archive.disk.rot(file, 200, 1);
+      awaitPass(time, archive);
+      assertThat(TwinGroup.read(archive.disk, file)).isEqualTo(intact);
+    }
+  }
+
+  @Test
+  void aSecondArchiveFindsDamageByItselfAndIsHealed() throws Exception {
+    TwinGroup.Server archive = group.otherArchive;
+    archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    archive.disk.rot(diffFile(archive, false), 5000, 1);
+    awaitPass(time, archive);
+    archive.dieAndStart();
+
+    assertThat(damage(archive).orElseThrow().files()).hasSize(2);
+    assertThat(damage(archive).orElseThrow().comparable()).isFalse();
+    assertThat(facts(archive).trouble(ReportedProblem.Kind.DAMAGED).orElseThrow().found())
+        .contains("image-000000.raw is damaged near byte 5242880")
+        .contains("to " + replicas().getLast().gid());
+    assertThat(ofNewPoints(archive)).isPresent();
+    assertThat(damage(group.archive)).isEmpty();
+
+    done(archive, new Heal("a0"), 0);
+    assertThat(damage(archive)).isEmpty();
+    assertThat(facts(archive).troubles()).isEmpty();
+    assertThat(scrub(archive).damage()).isEmpty();
+  }
+
+  @Test
+  void damageThatNoArchiveCanHealStaysNamedAfterAHashBackup() throws Exception {
+    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    group.otherArchive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    assertThat(scrub(group.archive).damage()).hasSize(1);
+    assertThat(TwinGroup.refusal(run(new Heal("a1")))).isEqualTo(RefusalCode.CORRUPT);
+    ScrubFacts.Damage found = damage(group.archive).orElseThrow();
+    assertThat(found.comparable()).isTrue();
+    assertThat(ofNewPoints(group.archive)).isPresent();
+
+    var backup = new Work.HashBackup("a0", group.archive.address, 0);
+    long gid = ((WorkResult.BackedUp) done(group.storage, backup, 30)).gid();
+    source.awaitPoint(gid);
+    snapshots(1);
+    source.assertRestored(source.newest());
+
+    // Finding the same damage again must not doubt the new points, or the repair would never end.
+    List<Point> old = group.points().stream().filter(point -> point.gid() < gid).toList();
+    assertThat(scrub(group.archive).damage())
+        .singleElement()
+        .asString()
+        .endsWith("points %d to %d".formatted(old.getFirst().gid(), old.getLast().gid()));
+    assertThat(damage(group.archive).orElseThrow().found()).isEqualTo(found.found());
+    assertThat(ofNewPoints(group.archive)).isEmpty();
+    assertThat(scrub(group.archive).invitesHeal()).isFalse();
+
+    group.archive.disk.rot(IMAGE, 11 * MIB, 1);
+    scrub(group.archive);
+    assertThat(ofNewPoints(group.archive)).as("after new damage in the same image").isPresent();
+  }
+
+  @Test
+  void aDiffWithoutAnIntactSidecarIsNamedUntilItIsReplicatedAgain() throws Exception {
+    String sidecar = diffFile(group.archive, true);
+    group.archive.disk.rot(sidecar, 20, 1);
+    group.archive.disk.rot(sidecar, TwinGroup.read(group.archive.disk, sidecar).length - 9, 1);
+    assertThat(scrub(group.archive).damage()).singleElement().asString().contains("is unusable");
+    assertThat(facts(group.archive).trouble(ReportedProblem.Kind.DIFFS_MISSING)).isPresent();
+    done(group.otherArchive, new Work.Replicate("a0", 0, false, Optional.empty(), false), 0);
+    assertThat(damage(group.archive)).isEmpty();
+  }
+
+  @Test
+  void damageThatHasDisappearedIsWithdrawn() throws Exception {
+    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    assertThat(scrub(group.archive).damage()).hasSize(1);
+    group.archive.disk.rot(IMAGE, IN_A_BLOCK, 1);
+    assertThat(scrub(group.archive).damage()).isEmpty();
+    assertThat(facts(group.archive).troubles()).isEmpty();
+  }
+
+  /** The scrub is held between two reads, so these operations would hang if it blocked them. */
+  @Test
+  void aMergeAndAnApplyDuringAScrubRaiseNoAlarm() throws Exception {
+    long shared = replicas().getLast().gid();
+    group.otherArchive.die();
+    done(group.archive, new Scrub(Scrub.Reading.VOLUME), 0);
+    snapshots(3);
+    Semaphore held = new Semaphore(0);
+    Semaphore released = new Semaphore(0);
+    AtomicInteger pauses = new AtomicInteger();
+    clock.whenPausing =
+        () -> {
+          // By the third pause, the checksums are cached and most of the image is unread.
+          if (pauses.incrementAndGet() != 3) return;
+          held.release();
+          released.acquireUninterruptibly();
+        };
+    Instant before = facts(group.archive).scrub().orElseThrow().unreadSince();
+    time.jump(Duration.ofDays(8));
+    held.acquire();
+
+    long newest = group.points().getLast().gid();
+    var mergeGrant = TwinGroup.grant("merge", shared + "-" + newest, "merge");
+    done(group.archive, new Work.Merge(shared, newest, Optional.of(mergeGrant)), 99);
+    var applyGrant = TwinGroup.grant("apply", Long.toString(shared), "apply");
+    done(group.archive, new Work.Apply(shared, Optional.of(applyGrant)), 100);
+    released.release();
+
+    LoggedSource.await(
+        () -> facts(group.archive).scrub().orElseThrow().unreadSince().isAfter(before));
+    assertThat(facts(group.archive).troubles()).isEmpty();
+    assertThat(damage(group.archive)).isEmpty();
+    source.assertRestored(source.newest());
+  }
+}

@@ -1,0 +1,272 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.Compression;
+import io.backstay.model.Cut;
+import io.backstay.model.LogPlan;
+import io.backstay.model.OperationReport;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.ReleaseOn;
+import io.backstay.model.Shipping;
+import io.backstay.model.Work;
+import io.backstay.seam.Time;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The settings for a volume's log can change while the volume is in use (rule M3). */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class SettingsIT {
+  private static final int BYTES = 8 * MIB;
+  private static final int FASTER = 20;
+
+  /** At this rate, 1 MiB takes longer than the test's timeout. */
+  private static final long CRAWL = 8 << 10;
+
+  private TwinGroup group;
+  private LoggedSource source;
+
+  private void begin(Time time, Shipping shipping) throws Exception {
+    group = new TwinGroup(time);
+    source = new LoggedSource(group, BYTES);
+    group.start();
+    group.proxy.start();
+    group.otherProxy.start();
+    source.add(shipping);
+    source.backUp("run/full");
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    group.die();
+  }
+
+  private static Shipping by(ReleaseOn who, Compression compression, long log, long diffs) {
+    return new Shipping(List.of("p0"), who, compression, log, diffs);
+  }
+
+  private static Shipping compressed(Compression compression) {
+    return by(ReleaseOn.PROXY, compression, 0, 0);
+  }
+
+  private static Shipping atMost(long log, long diffs) {
+    return by(ReleaseOn.PROXY, Compression.NONE, log, diffs);
+  }
+
+  private static Reply.VolumeFacts facts(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst();
+  }
+
+  private long waitingBytes() throws Exception {
+    return facts(group.proxy).spool().orElseThrow().bytes();
+  }
+
+  private void snapshotAtTheProxy(String operation) throws Exception {
+    source.snapshot(operation);
+    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
+  }
+
+  private void assertRestorable() throws Exception {
+    source.awaitPoint(source.newest());
+    source.assertRestored(source.newest());
+  }
+
+  @Test
+  void aNewCompressionAppliesToTheNextDiffAndSoonReachesAllServers() throws Exception {
+    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
+    group.archive.die();
+    source.put(0, "the same again  ".repeat(4 * MIB / 16).getBytes());
+    snapshotAtTheProxy("run/small");
+    assertThat(waitingBytes()).isLessThan(MIB);
+    source.set(2, compressed(Compression.NONE));
+    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2);
+    source.put(4 * MIB, "the same again  ".repeat(4 * MIB / 16).getBytes());
+    snapshotAtTheProxy("run/large");
+    assertThat(waitingBytes()).isGreaterThan(4 * MIB);
+    group.archive.start();
+    assertRestorable();
+    assertThat(facts(group.archive).recordVersion()).isEqualTo(2);
+    group.storage.dieAndStart();
+    source.write(20);
+    source.snapshot("run/restarted");
+    assertRestorable();
+    assertThat(facts(group.storage).recordVersion()).isEqualTo(2);
+  }
+
+  /** Rule X2: by then, the archive knows that the record does not name this proxy any more. */
+  @Test
+  void aRemovedProxyStillDeliversItsDiffs() throws Exception {
+    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    group.archive.die();
+    source.write(20);
+    snapshotAtTheProxy("run/by-p0");
+    long byFormer = source.newest();
+    group.proxy.die();
+    source.set(
+        2, new Shipping(List.of("p1"), ReleaseOn.PROXY, Compression.DEFAULT, 0, 0L, List.of("p0")));
+    LoggedSource.await(() -> source.shipping().proxy().equals(Optional.of("p1")));
+    source.write(20);
+    snapshotAtTheProxy("run/by-p1");
+    group.archive.start();
+    LoggedSource.await(() -> facts(group.archive).recordVersion() == 2);
+    group.proxy.start();
+    assertRestorable();
+    source.assertRestored(byFormer);
+    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2 && waitingBytes() == 0);
+  }
+
+  /**
+   * Rule X1. Log that was released once a proxy had it cannot be resent. Regression test: the
+   * storage looked for the log after the archives' newest cut, found none, and stopped sending.
+   */
+  @Test
+  void aLogSwitchedToWaitForArchivesContinuesAfterTheReleasedPart() throws Exception {
+    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    source.write(20);
+    source.snapshot("run/archived");
+    assertRestorable();
+    group.archive.die();
+    for (String operation : List.of("run/one", "run/two", "run/three")) {
+      source.write(20);
+      snapshotAtTheProxy(operation);
+    }
+    source.set(2, by(ReleaseOn.ARCHIVE, Compression.NONE, 0, 0));
+    LoggedSource.await(() -> facts(group.proxy).recordVersion() == 2);
+    source.write(20);
+    snapshotAtTheProxy("run/under-the-new-record");
+    group.archive.start();
+    assertRestorable();
+    LoggedSource.await(() -> source.shipping().unarchivedBytes() == 0);
+  }
+
+  @Test
+  void aNewLogRateLimitAppliesImmediately() throws Exception {
+    begin(Time.system(), atMost(CRAWL, 0));
+    source.putRandom(0, 4 * MIB);
+    source.snapshot("run/slow");
+    LoggedSource.await(() -> source.shipping().proxy().isPresent());
+    assertThat(source.shipping().unsentBytes()).isGreaterThan(4 * MIB);
+    source.set(2, atMost(0, 0));
+    LoggedSource.await(() -> source.shipping().unsentBytes() == 0);
+    assertRestorable();
+  }
+
+  /** Rule P16: otherwise, history would be lost because of a limit. */
+  @Test
+  void noRateLimitAppliesToAHalfFullLog() throws Exception {
+    begin(Time.system(), atMost(CRAWL, 0));
+    long half = source.logFacts().capacityBytes() / 2;
+    while (source.logFacts().usedBytes() <= half) source.putRandom(0, 4 * MIB);
+    source.snapshot("run/half");
+    LoggedSource.await(() -> source.logFacts().usedBytes() < half);
+    source.set(2, atMost(0, 0));
+    assertRestorable();
+  }
+
+  @Test
+  void aNewDiffRateLimitAppliesImmediately() throws Exception {
+    begin(Time.system(), atMost(0, CRAWL));
+    source.putRandom(0, 4 * MIB);
+    snapshotAtTheProxy("run/slow");
+    assertThat(waitingBytes()).isGreaterThan(4 * MIB);
+    source.set(2, atMost(0, 0));
+    assertRestorable();
+  }
+
+  /** Rule P16. */
+  @Test
+  void noRateLimitAppliesToDiffsThatFillTheDisk() throws Exception {
+    begin(Time.system(), atMost(0, CRAWL));
+    source.putRandom(0, 4 * MIB);
+    snapshotAtTheProxy("run/slow");
+    assertThat(waitingBytes()).isGreaterThan(4 * MIB);
+    group.proxy.disk.capacity(6 * MIB);
+    assertRestorable();
+  }
+
+  /** Rule X1: there are no writes, so no later cut would release it. */
+  @Test
+  void aLogStoredAtAProxyIsReleasedAsSoonAsTheSettingAllows() throws Exception {
+    begin(FasterTime.by(FASTER), by(ReleaseOn.ARCHIVE, Compression.DEFAULT, 0, 0));
+    group.archive.die();
+    source.fill();
+    snapshotAtTheProxy("run/waits");
+    assertThat(source.logFacts().usedBytes()).isGreaterThan(BYTES);
+    source.set(2, compressed(Compression.DEFAULT));
+    LoggedSource.await(() -> source.logFacts().usedBytes() < MIB);
+  }
+
+  @Test
+  void aRecordForAnotherVolumeOrLocationIsRefused() throws Exception {
+    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
+    ProtectionRecord other =
+        ProtectionRecord.builder()
+            .version(2)
+            .volume("vol0")
+            .kind(source.record(2, BYTES, Shipping.NONE).kind())
+            .sizeBytes(BYTES)
+            .device("/dev/other")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .log(source.record(2, BYTES, Shipping.NONE).log())
+            .build();
+    assertThatThrownBy(() -> group.storage.start("set/other", 9, TwinGroup.set(other)))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            refused -> assertThat(refused.refusal().code()).isEqualTo(RefusalCode.NOT_FOUND));
+  }
+
+  /** A resize after a settings change that one server missed. */
+  @Test
+  void aResizeAlsoAppliesTheSettings() throws Exception {
+    begin(FasterTime.by(FASTER), compressed(Compression.DEFAULT));
+    source.resize(2 * BYTES, 3, compressed(Compression.NONE));
+    assertThat(facts(group.storage).recordVersion()).isEqualTo(3);
+    source.putRandom(2 * BYTES - MIB, MIB);
+    source.snapshot("run/larger");
+    assertRestorable();
+  }
+
+  /** The interval was one day. The resize sets it to one second, which takes effect immediately. */
+  @Test
+  void aResizeAlsoAppliesTheCutInterval() throws Exception {
+    begin(FasterTime.by(FASTER), Shipping.by(List.of("p0")));
+    group.storage.start("set/2", 4, TwinGroup.set(cutEvery(LogPlan.CUT_SECONDS_MAX, 2, BYTES)));
+    assertThat(group.storage.await("set/2").state()).isEqualTo(OperationReport.State.DONE);
+    Work resize = TwinGroup.resize(cutEvery(1, 3, 2 * BYTES));
+    for (TwinGroup.Server server : List.of(group.archive, group.storage)) {
+      server.start("resize/" + server.self.name(), 5, resize);
+      assertThat(server.await("resize/" + server.self.name()).state())
+          .isEqualTo(OperationReport.State.DONE);
+    }
+    // The first cut may still come from the old interval.
+    for (int cut = 0; cut < 3; cut++) {
+      long before = newestCut();
+      source.write(1);
+      LoggedSource.await(() -> newestCut() > before);
+    }
+  }
+
+  private long newestCut() throws Exception {
+    return source.logFacts().newestCut().map(Cut::gid).orElse(-1L);
+  }
+
+  private ProtectionRecord cutEvery(int seconds, long version, long bytes) throws Exception {
+    ProtectionRecord record = source.record(version, bytes, Shipping.by(List.of("p0")));
+    LogPlan log = record.log().orElseThrow();
+    return record
+        .withSettings(log.with(log.onFull(), seconds), record.shipping().orElseThrow())
+        .withVersion(version);
+  }
+}

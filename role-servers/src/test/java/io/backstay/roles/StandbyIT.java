@@ -1,0 +1,216 @@
+package io.backstay.roles;
+
+import static io.backstay.roles.TwinGroup.MIB;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.Cut;
+import io.backstay.model.OperationReport;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.Shipping;
+import io.backstay.model.Standby;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
+import io.backstay.seam.SourceIdentity;
+import io.backstay.twin.Brief;
+import io.backstay.wire.Command;
+import io.backstay.wire.HashRanges;
+import io.backstay.wire.Peer;
+import io.backstay.wire.RangeHashes;
+import io.backstay.wire.Reply;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A client writes to two storages at the same time, and one of them sends its log (rule R8). */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class StandbyIT {
+  private static final int BYTES = 12 * MIB;
+  private static final Peer OPERATOR = new Peer("g", "operator", Role.OPERATOR);
+  private static final long GIDS_LEFT_OUT = 1L << 32;
+
+  private final TwinGroup group = new TwinGroup(FasterTime.by(20));
+  private final LoggedSource source = new LoggedSource(group, BYTES);
+  private ProtectionRecord record;
+  private long epoch = 10;
+
+  @BeforeEach
+  void begin() throws Exception {
+    group.start();
+    group.proxy.start();
+    group.otherStorage.start();
+    source.add(Shipping.by(List.of("p0")));
+    var own =
+        (Reply.OwnPlace)
+            group.otherStorage.service.answer(TwinGroup.WORKER, new Command.FindOwnPlace("vol0"));
+    record =
+        source
+            .record(1, BYTES, Shipping.by(List.of("p0")))
+            .withStandbys(
+                List.of(
+                    new Standby(
+                        "s1",
+                        own.data(),
+                        Brief.logPlan(own.log(), 32L * MIB, MIB),
+                        SourceIdentity.UNKNOWN,
+                        false)));
+    done(group.otherStorage, TwinGroup.add(record));
+    goBy(record, group.storage);
+    source.storages = List.of(group.storage, group.otherStorage);
+    source.fill();
+    source.awaitPoint(((WorkResult.BackedUp) done(group.storage, group.backup())).gid());
+    source.write(20);
+    source.snapshot("run/before");
+    source.awaitPoint(source.newest());
+  }
+
+  @AfterEach
+  void stop() {
+    group.die();
+  }
+
+  private WorkResult done(TwinGroup.Server server, Work work) throws Exception {
+    String operation = "run%d/%s".formatted(epoch, server.self.name());
+    server.start(operation, epoch++, work);
+    OperationReport report = server.await(operation);
+    assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.DONE);
+    return report.result().orElseThrow();
+  }
+
+  private void goBy(ProtectionRecord next, TwinGroup.Server... servers) throws Exception {
+    record = next;
+    group.record = Optional.of(next);
+    for (TwinGroup.Server server : servers) done(server, TwinGroup.set(next));
+  }
+
+  private static Reply.VolumeFacts facts(TwinGroup.Server server) throws Exception {
+    Reply reply = server.service.answer(TwinGroup.WORKER, new Command.ListVolumes());
+    return ((Reply.Volumes) reply).volumes().getFirst();
+  }
+
+  private static RangeHashes hashes(TwinGroup.Server server, boolean begin) throws Exception {
+    var ask = new HashRanges("vol0", 0, BYTES / MIB, begin);
+    return (RangeHashes) server.service.answer(TwinGroup.WORKER, ask);
+  }
+
+  private void assertTwinsAreEqual() throws Exception {
+    assertThat(hashes(group.storage, false).hashes())
+        .isEqualTo(hashes(group.otherStorage, false).hashes())
+        .hasSize(BYTES / MIB);
+  }
+
+  /** Makes the standby the target by a hash backup. Returns the gid of its point. */
+  private long succeed() throws Exception {
+    Standby next = record.standby("s1").orElseThrow().succeeding(true);
+    goBy(record.withStandbys(List.of(next)), group.archive, group.otherStorage);
+    var backup = new Work.HashBackup("a0", group.archive.address, 0);
+    long gid = ((WorkResult.BackedUp) done(group.otherStorage, backup)).gid();
+    source.awaitPoint(gid);
+    return gid;
+  }
+
+  private void snapshotAtTheOther(String label) throws Exception {
+    byte[] now = source.model.clone();
+    var taken =
+        (WorkResult.SnapshotMade) done(group.otherStorage, new Work.Snapshot(Optional.of(label)));
+    Cut cut = taken.cut();
+    source.history.put(cut.gid(), now);
+    source.awaitPoint(cut.gid());
+  }
+
+  private void assertAllRestored() throws Exception {
+    for (Point point : group.points())
+      if (source.history.containsKey(point.gid())) source.assertRestored(point.gid());
+  }
+
+  @Test
+  void theLogOfAStandbyIsNotRetained() throws Exception {
+    for (int i = 0; i < 4; i++) source.fill();
+    Reply.VolumeFacts standby = facts(group.otherStorage);
+    assertThat(standby.state()).isEqualTo("SYNC_READY");
+    assertThat(standby.troubles()).isEmpty();
+    assertThat(standby.log().orElseThrow().protectedNow()).isFalse();
+    assertThat(standby.log().orElseThrow().givenUp()).isEmpty();
+    assertTwinsAreEqual();
+    var backup = new Work.HashBackup("a0", group.archive.address, 0);
+    assertThatThrownBy(() -> group.otherStorage.start("run/backup", epoch, backup))
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.refusal().next()).contains("backstay target set vol0"));
+  }
+
+  @Test
+  void writesDuringAComparisonOfTwoStoragesAreTracked() throws Exception {
+    assertThat(hashes(group.storage, true).written()).isZero();
+    source.putRandom(3 * MIB + 512, 512);
+    source.putRandom(5 * MIB - 512, 1024);
+    assertThat(hashes(group.storage, false).written()).isEqualTo(0b111000);
+    assertThat(hashes(group.storage, true).written()).isZero();
+  }
+
+  @Test
+  void theStandbyBecomesTheTargetAndTheTargetAStandby() throws Exception {
+    long before = source.newest();
+    source.write(20);
+    long gid = succeed();
+    assertThat(gid).isGreaterThan(before + GIDS_LEFT_OUT);
+    source.write(20);
+    source.snapshot("run/meanwhile");
+    source.awaitPoint(source.newest());
+    goBy(record.withTarget("s1"), group.otherStorage);
+    source.write(20);
+    snapshotAtTheOther("after");
+    LoggedSource.await(() -> !facts(group.storage).log().orElseThrow().protectedNow());
+    assertThat(facts(group.storage).state()).isEqualTo("SYNC_READY");
+    assertThat(facts(group.otherStorage).state()).isEqualTo("TARGET");
+    assertTwinsAreEqual();
+    assertThat(group.points()).extracting(Point::gid).contains(before, gid, source.newest());
+    assertAllRestored();
+  }
+
+  /** The old target becomes a standby before it can send any log left over from when it died. */
+  @Test
+  void anOldTargetThatReturnsLateChangesNothing() throws Exception {
+    source.write(5);
+    group.storage.die();
+    source.storages = List.of(group.otherStorage);
+    succeed();
+    goBy(record.withTarget("s1"), group.otherStorage);
+    source.write(20);
+    snapshotAtTheOther("alone");
+    List<Long> old = gidsOfTheOldTarget();
+    group.storage.start();
+    LoggedSource.await(() -> facts(group.storage).state().equals("SYNC_READY"));
+    LoggedSource.await(
+        () -> facts(group.storage).log().filter(log -> !log.protectedNow()).isPresent());
+    source.write(20);
+    snapshotAtTheOther("after");
+    assertThat(gidsOfTheOldTarget()).isEqualTo(old);
+    assertAllRestored();
+  }
+
+  /** The newest point is the one with the greatest gid, even if the other storage issued it. */
+  @Test
+  void aSessionStartedByTheOldTargetIsOlderThanAllLaterOnes() throws Exception {
+    succeed();
+    group.storage.service.answer(
+        OPERATOR, new Command.ResetVolume("vol0", facts(group.storage).log().get().session()));
+    var backup = new Work.HashBackup("a0", group.archive.address, 0);
+    source.awaitPoint(((WorkResult.BackedUp) done(group.storage, backup)).gid());
+    goBy(record.withTarget("s1"), group.otherStorage);
+    source.awaitPoint(((WorkResult.BackedUp) done(group.otherStorage, backup)).gid());
+    source.write(20);
+    snapshotAtTheOther("after");
+    assertThat(group.points().getLast().label()).contains("after");
+  }
+
+  private List<Long> gidsOfTheOldTarget() throws Exception {
+    return group.points().stream().map(Point::gid).filter(gid -> gid < GIDS_LEFT_OUT).toList();
+  }
+}

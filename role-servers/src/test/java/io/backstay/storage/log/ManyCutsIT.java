@@ -1,0 +1,169 @@
+package io.backstay.storage.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.Cut;
+import io.backstay.model.Session;
+import io.backstay.seam.Directory;
+import io.backstay.storage.log.Cuts.Wanted;
+import io.backstay.twin.Brief;
+import io.backstay.twin.MemoryDisk;
+import io.backstay.wlog.SessionUuid;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Rules G1 and G10: the cuts of a storage whose proxies are unreachable. */
+class ManyCutsIT {
+  private static final String FILE = "/vol0/cuts";
+
+  private final MemoryDisk disk = new MemoryDisk();
+  private final Random random = new Random(1);
+  private final List<Cut> model = new ArrayList<>();
+  private Cuts cuts;
+
+  @BeforeEach
+  void begin() throws IOException {
+    Cuts.create(directory(), new SessionUuid(1, 2), 0);
+    open();
+    cuts.begin(session(1, 10), Instant.EPOCH);
+    model.add(cuts.newest().orElseThrow());
+  }
+
+  private static Session session(int number, long gid) {
+    return new Session(number, new SessionUuid(3, number), Optional.of(gid), 0);
+  }
+
+  private Directory directory() {
+    return disk.directory("/vol0");
+  }
+
+  private void open() throws IOException {
+    cuts = Cuts.open(directory(), random);
+  }
+
+  /** Some of the cuts have the same lsid. */
+  private void record(int count) throws IOException {
+    for (int left = count; left > 0; ) {
+      List<Wanted> some = new ArrayList<>();
+      long lsid = model.getLast().lsid();
+      for (int i = Math.min(left, 1 + random.nextInt(CutsEntry.CUTS_MAX)); i > 0; i--, left--) {
+        lsid += random.nextInt(3);
+        some.add(
+            new Wanted(
+                lsid,
+                Instant.EPOCH,
+                Optional.empty(),
+                false,
+                Optional.empty(),
+                Optional.empty(),
+                4096));
+      }
+      model.addAll(cuts.record(some));
+    }
+  }
+
+  private void forgetBelow(long lsid) throws IOException {
+    cuts.forgetBelow(lsid);
+    model.removeIf(cut -> cut.lsid() < lsid);
+  }
+
+  private void assertAllInOrder() throws IOException {
+    List<Cut> found = new ArrayList<>();
+    for (Optional<Cut> cut = cuts.oldest(); cut.isPresent(); cut = cuts.after(cut.get()))
+      found.add(cut.get());
+    assertThat(found).isEqualTo(model);
+    assertThat(cuts.count()).isEqualTo(model.size());
+    assertThat(cuts.history().cuts()).hasSizeLessThanOrEqualTo(KeptCuts.RECENT_MAX);
+  }
+
+  @Test
+  void threeDaysOfCutsStayOnDiskAndAreSentInOrderAfterARestart() throws IOException {
+    record(52_000);
+    disk.powerLoss(random);
+    open();
+    assertAllInOrder();
+    forgetBelow(model.getLast().lsid());
+    record(1);
+    assertThat(directory().sizeBytes(CutsFile.NAME)).isLessThan(4096);
+  }
+
+  @Test
+  void cutsOnDiskSurviveFailedWritesAndLossesOfPower() throws IOException {
+    for (int round = 0; round < 12; round++) {
+      record(random.nextInt(500));
+      if (random.nextBoolean()) forgetBelow(model.get(random.nextInt(model.size()) / 2).lsid());
+      if (random.nextBoolean()) {
+        // The first failure hits an append or a publish; the second hits a publish.
+        for (String path : List.of(FILE, random.nextBoolean() ? "/vol0" : FILE + ".tmp")) {
+          record(path.equals(FILE) ? 2 : 0);
+          disk.failNextFlush(path);
+          assertThatThrownBy(() -> record(2 * CutsEntry.CUTS_MAX)).isInstanceOf(IOException.class);
+          assertAllInOrder();
+        }
+        record(1);
+      }
+      if (random.nextInt(4) == 0) {
+        disk.powerLoss(random);
+        open();
+        // The released position is recorded in the log, not in the cuts file.
+        cuts.forgetBelow(model.getFirst().lsid());
+      }
+      assertAllInOrder();
+    }
+  }
+
+  /** Rule P3. */
+  @Test
+  void aDifferentCutWithAnOldGidIsDetected() throws IOException {
+    record(1000);
+    Cut own = model.get(100);
+    assertThat(cuts.lacks(own)).isFalse();
+    assertThat(
+            cuts.lacks(
+                Brief.cut(
+                    1,
+                    own.lsid(),
+                    own.gid(),
+                    Instant.EPOCH.plusSeconds(1),
+                    Optional.empty(),
+                    false,
+                    Optional.empty())))
+        .isTrue();
+  }
+
+  /** Rule L6: otherwise clients would wait forever when the log is full. */
+  @Test
+  void damagedOldCutsAreAnErrorButPreventNeitherAnOverflowNorANewSession() throws IOException {
+    record(1000);
+    open(); // The next change writes a new file.
+    disk.rot(FILE, 20_000, 1);
+    assertThatThrownBy(this::assertAllInOrder).isInstanceOf(DamagedCutsException.class);
+    cuts.overflow(0, Instant.EPOCH);
+    cuts.begin(session(2, 5000), Instant.EPOCH);
+    open();
+    assertThat(cuts.history().cuts()).extracting(Cut::gid).containsExactly(5000L);
+  }
+
+  /**
+   * Regression test: every start counted obsolete cuts as needed, so the file could grow without
+   * limit.
+   */
+  @Test
+  void frequentRestartsDoNotLetTheFileGrow() throws IOException {
+    for (int start = 0; start < 10; start++) {
+      open();
+      record(1);
+      forgetBelow(model.getLast().lsid());
+      record(2000);
+    }
+    open();
+    assertThat(cuts.count()).isLessThan(CutsFile.OBSOLETE_MAX + 2 * 2001);
+  }
+}

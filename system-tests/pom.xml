@@ -1,0 +1,143 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>io.backstay</groupId>
+    <artifactId>backstay</artifactId>
+    <version>0.1.0-SNAPSHOT</version>
+  </parent>
+  <artifactId>backstay-system-tests</artifactId>
+  <name>Backstay system tests</name>
+  <description>Tests of the whole system, with killed servers, several hosts, VMs, S3 and a browser.</description>
+
+  <properties>
+    <!-- Two test JVMs could choose the same ports. The junit-platform.properties of cli lets marked classes run concurrently. -->
+    <backstay.test.forks>1</backstay.test.forks>
+  </properties>
+
+  <dependencies>
+    <!-- The coverage report includes only direct dependencies, so every module is listed. -->
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-wire-protocol</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-native</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-role-servers</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-activities</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-workflows</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-gateway</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-host</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-cli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-wire-protocol</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-role-servers</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-gateway</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
+      <artifactId>backstay-cli</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.seleniumhq.selenium</groupId>
+      <artifactId>selenium-chrome-driver</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.seleniumhq.selenium</groupId>
+      <artifactId>selenium-support</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.deque.html.axe-core</groupId>
+      <artifactId>selenium</artifactId>
+      <scope>test</scope>
+      <!-- Only axe.min.js is used. -->
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+  </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <skipIfEmpty>true</skipIfEmpty>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+
+  <profiles>
+    <profile>
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>report</id>
+                <phase>verify</phase>
+                <goals>
+                  <goal>report-aggregate</goal>
+                </goals>
+                <configuration>
+                  <title>Backstay</title>
+                  <outputDirectory>${maven.multiModuleProjectDirectory}/target/coverage</outputDirectory>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
+</project>

@@ -1,0 +1,181 @@
+package io.backstay.cli.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.LiveGroup;
+import io.backstay.host.group.Layout;
+import io.backstay.model.BucketAddress;
+import io.backstay.model.Bytes;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Signed;
+import io.backstay.net.NettyNetwork;
+import io.backstay.seam.Time;
+import io.backstay.server.GroupDialer;
+import io.backstay.server.HelloHandshake;
+import io.backstay.server.ServerConfig;
+import io.backstay.server.ServerProcess;
+import io.backstay.twin.Await;
+import io.backstay.wire.Channel;
+import io.backstay.wire.Command;
+import io.backstay.wire.DqliteExchange;
+import io.backstay.wire.Frame;
+import io.backstay.wire.Message;
+import io.backstay.wire.Reply;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rules W1 and W15: an attacker has the gateway's key, and tries everything at every server. */
+@Tag("system")
+class StolenGatewayIT {
+  /** Queries that reveal only names, sizes and states, and the report about its own host. */
+  private static final Set<String> ANSWERED =
+      Set.of(
+          "Describe",
+          "DescribeNode",
+          "DescribeWorker",
+          "ListVolumes",
+          "ListPoints",
+          "ListMachines",
+          "SumUpPoints",
+          "OutlinePoints",
+          "ReadCatalog",
+          "ListSchedules",
+          "ListRuns",
+          "ShowRun",
+          "ShowSchedules",
+          "FindOwnPlace",
+          "AskAboutPaths",
+          "ReportHost");
+
+  /** A genuine signature, so that a command is not refused merely for a forged one. */
+  private Signed record;
+
+  @Test
+  void aGatewayWithoutAPassCanOnlyLookAndRemovingItShutsItOut(@TempDir Path directory)
+      throws Exception {
+    try (LiveGroup group = LiveGroup.launched(directory.resolve("group"), "--gateways", "1")) {
+      Path disk = Files.write(directory.resolve("disk"), new byte[1 << 20]);
+      group.succeed("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
+      group.succeed("backup", "full", "vol0");
+      ServerConfig stolen = ServerConfig.read(new Layout(directory.resolve("group")).config("g0"));
+      try (NettyNetwork network =
+          new NettyNetwork(ServerProcess.credentials(stolen), Time.system())) {
+        GroupDialer dialer =
+            new GroupDialer(
+                network,
+                new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Time.system()));
+        Set<String> answered = new TreeSet<>();
+        JsonNode servers = group.succeed("server", "list");
+        record = signedRecord(dialer, stolen);
+        for (JsonNode server : servers)
+          for (Message message : everything())
+            try (Channel channel =
+                dialer.dial(server.path("name").asText(), server.path("address").asText())) {
+              if (!isRefused(channel, message)) answered.add(name(message));
+            }
+
+        assertThat(answered).isEqualTo(new TreeSet<>(ANSWERED));
+        assertThat(group.succeed("point", "list", "vol0")).hasSize(1);
+
+        group.succeed("server", "remove", "g0");
+        for (JsonNode server : servers)
+          if (!server.path("name").asText().equals("g0"))
+            Await.until(server + " refuses the key", () -> isShutOut(dialer, server));
+      }
+    }
+  }
+
+  private static Signed signedRecord(GroupDialer dialer, ServerConfig stolen) throws Exception {
+    try (Channel channel = dialer.dial("c0", stolen.catalog())) {
+      channel.send(Frame.of(new Message.Request(new Command.ReadCatalog())));
+      Reply reply = ((Message.Answer) channel.receive().message()).reply();
+      return ((Reply.CatalogRecords) reply).protections().getFirst();
+    }
+  }
+
+  /** Other refusals, such as {@code unknown-operation}, would mean that the rights allowed it. */
+  private static boolean isRefused(Channel channel, Message message) throws Exception {
+    channel.send(Frame.of(message));
+    Frame frame = channel.receive();
+    frame.payload().close();
+    return frame.message() instanceof Message.Answer(Reply.Refused refused)
+        && Set.of(RefusalCode.NOT_AUTHORISED, RefusalCode.UNSUPPORTED)
+            .contains(refused.refusal().code());
+  }
+
+  private static boolean isShutOut(GroupDialer dialer, JsonNode server) {
+    try (Channel channel =
+        dialer.dial(server.path("name").asText(), server.path("address").asText())) {
+      return isRefused(channel, new Message.Request(new Command.Describe()));
+    } catch (Exception e) {
+      return true;
+    }
+  }
+
+  private static String name(Message message) {
+    return (message instanceof Message.Request(Command command) ? command : message)
+        .getClass()
+        .getSimpleName();
+  }
+
+  /** One of each command, and one of each message that opens a transfer. */
+  private List<Message> everything() {
+    return Stream.concat(
+            cases(Command.class).map(type -> new Message.Request((Command) example(type, ""))),
+            cases(Message.class)
+                .filter(type -> type.getSimpleName().startsWith("Open"))
+                .map(type -> (Message) example(type, "")))
+        .toList();
+  }
+
+  private static Stream<Class<?>> cases(Class<?> type) {
+    return type.isSealed()
+        ? Stream.of(type.getPermittedSubclasses()).flatMap(StolenGatewayIT::cases).distinct()
+        : Stream.of(type);
+  }
+
+  /** A value that passes the checks of the records' constructors. */
+  private Object example(Class<?> type, String name) {
+    if (type == String.class) return name.equals("path") ? "/etc/shadow" : "vol0";
+    if (type == long.class || type == Long.class)
+      return name.endsWith("Bytes") ? 1L << 20 : name.matches("offset|from") ? 0L : 1L;
+    if (type == int.class || type == Integer.class) return name.equals("node") ? 0 : 1;
+    if (type == boolean.class || type == Boolean.class) return false;
+    if (type == Optional.class) return Optional.empty();
+    if (type == List.class && name.equals("nodes"))
+      return List.of(example(DqliteExchange.Node.class, "path"));
+    if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
+    if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
+    if (type == Signed.class) return record;
+    if (type == BucketAddress.class) return BucketAddress.of("s3://attacker/loot");
+    if (type == Bytes.class) return Bytes.of(new byte[16]);
+    if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);
+    if (type == Duration.class) return Duration.ofHours(1);
+    if (type.isEnum()) return type.getEnumConstants()[0];
+    if (type.isSealed()) return example(cases(type).findFirst().orElseThrow(), name);
+    RecordComponent[] parts = type.getRecordComponents();
+    try {
+      return type.getDeclaredConstructor(
+              Stream.of(parts).map(RecordComponent::getType).toArray(Class<?>[]::new))
+          .newInstance(
+              Stream.of(parts).map(part -> example(part.getType(), part.getName())).toArray());
+    } catch (ReflectiveOperationException | RuntimeException e) {
+      throw new AssertionError("cannot create an example of " + type, e);
+    }
+  }
+}

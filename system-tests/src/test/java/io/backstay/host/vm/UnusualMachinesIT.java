@@ -1,0 +1,285 @@
+package io.backstay.host.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.device.Tools;
+import io.backstay.twin.Prerequisites;
+import io.backstay.twin.Schema;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * VMs configured as on real hosts, with a real libvirt (rules V6, V8 and V9). They have no guest.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("vm")
+class UnusualMachinesIT {
+  private static final String VDA = "/machine/peripheral/virtio-disk0/virtio-backend";
+
+  private final Tools tools = new Tools(System.getenv("PATH"));
+  private Path directory;
+  private TestMachine host;
+  private MachineGroup group;
+
+  @BeforeAll
+  void start(@TempDir Path given) throws Exception {
+    Prerequisites.requireTemporal();
+    directory = given;
+    host = TestMachine.start(Files.createDirectory(directory.resolve("vm")));
+    host.switchOff();
+    group = MachineGroup.up(directory, host);
+  }
+
+  @AfterAll
+  void stop() throws Exception {
+    if (group != null) group.close();
+    if (host != null) host.close();
+  }
+
+  @Test
+  void anInPlaceRestoreKeepsOtherDisksAndThePassword() throws Exception {
+    define(
+        "part",
+        disk(image("part-a", 1), "vda")
+            + disk(image("part-b", 2), "vdb")
+            + "<graphics type='vnc' listen='127.0.0.1' passwd='example'/>");
+    group.other("vm", "add", "part", "--disk", "vda", "--schedule", "1d");
+    Path overlay = directory.resolve("part-b.snap");
+    host.virsh(
+        "snapshot-create-as",
+        "part",
+        "--disk-only",
+        "--no-metadata",
+        "--diskspec",
+        "vda,snapshot=no",
+        "--diskspec",
+        "vdb,file=" + overlay);
+
+    JsonNode restored = restore("part", "--in-place");
+
+    assertThat(source("part", "vdb")).isEqualTo(overlay);
+    assertThat(source("part", "vda")).hasSameBinaryContentAs(directory.resolve("part-a"));
+    assertThat(restored.path("warnings").toString()).contains("vdb is not backed up");
+    assertThat(host.virsh("dumpxml", "part", "--security-info")).contains("passwd='example'");
+    assertThat(Path.of(restored.path("former").asText())).content().contains("passwd='example'");
+  }
+
+  @Test
+  void anUnsupportedDiskIsRefusedBeforeAnyDiskIsAdded() throws Exception {
+    Path odd = Files.write(directory.resolve("odd-b"), new byte[1_000_001]);
+    define("odd", disk(image("odd-a", 21), "vda") + disk(odd, "vdb"));
+
+    assertThat(group.refused("vm", "add", "odd")).contains("disk vdb of VM odd is 1000001 bytes");
+    assertThat(group.other("volume", "list").toString()).doesNotContain("odd-vda");
+  }
+
+  @Test
+  void aDetachedDiskKeepsItsPointsAndIsNotAProblem() throws Exception {
+    Path detached = image("less-b", 23);
+    define("less", disk(image("less-a", 22), "vda") + disk(detached, "vdb"));
+    group.other("vm", "add", "less", "--schedule", "1d");
+    group.other("vm", "add", "less", "--schedule", "1d"); // Repeating it is harmless.
+    Instant before = group.points("less-vdb").lastKey();
+    host.virsh("detach-disk", "less", "vdb", "--config");
+
+    JsonNode backup = group.other("backup", "hash", "vm:less");
+
+    assertThat(backup.path("nothingToDo").toString()).contains("less-vdb");
+    assertThat(group.other("volume", "show", "less-vdb").findValuesAsText("state"))
+        .contains("DETACHED");
+    assertThat(group.backstay("check", "less-vdb", "--warning", "1s").exit()).isZero();
+    assertThat(restore("less", "--as", "less2").path("disks").fieldNames())
+        .toIterable()
+        .containsExactly("vda");
+    restore("less", "--as", "less3", "--at", before.toString());
+    assertThat(source("less3", "vdb")).hasSameBinaryContentAs(detached);
+  }
+
+  @Test
+  void machinesWithSimilarNamesAreNeverConfused() throws Exception {
+    Path first = image("dotted", 3);
+    Path second = image("dashed", 4);
+    define("db.1", disk(first, "vda"));
+    define("db-1", disk(second, "vda"));
+    group.other("vm", "add", "db.1", "--schedule", "1d");
+    assertThat(group.refused("vm", "restore", "db-1", "--in-place")).contains("not-found");
+    group.other("vm", "add", "db-1", "--schedule", "1d");
+    host.virsh("undefine", "db-1");
+
+    restore("db-1", "--in-place");
+
+    assertThat(source("db.1", "vda")).isEqualTo(first);
+    assertThat(source("db-1", "vda")).isNotEqualTo(second).hasSameBinaryContentAs(second);
+    host.virsh("domrename", "db.1", "other");
+    assertThat(group.refused("vm", "restore", "db.1", "--in-place")).contains("now named other");
+  }
+
+  @Test
+  void aHotPluggedDiskIsPartOfTheNewestMoment() throws Exception {
+    Path system = image("plug-a", 5);
+    Path plugged = image("plug-b", 6);
+    define("plug", disk(system, "vda"));
+    host.virsh("start", "plug", "--paused");
+    group.other("vm", "add", "plug", "--schedule", "1d");
+    host.virsh("attach-disk", "plug", plugged.toString(), "vdb");
+    host.virsh(
+        "qemu-monitor-command",
+        "plug",
+        "--hmp",
+        "qemu-io -d %s \"write -P 7 0 1M\"".formatted(VDA));
+    group.other("backup", "hash", "vm:plug");
+    host.virsh("destroy", "plug");
+
+    restore("plug", "--as", "plug2");
+
+    assertThat(source("plug2", "vda")).hasSameBinaryContentAs(system);
+    assertThat(source("plug2", "vdb")).hasSameBinaryContentAs(plugged);
+    host.virsh("start", "plug2", "--paused");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raw", "qcow2"})
+  void anEncryptedDiskIsRestoredAsTheGuestSawIt(String format) throws Exception {
+    String name = "luks-" + format;
+    Path plain = image(name + ".plain", 7);
+    Path word = Files.writeString(directory.resolve("word"), "testword");
+    Path encrypted = directory.resolve(name);
+    tools.run(
+        "qemu-img",
+        "convert",
+        "--object",
+        "secret,id=s,file=" + word,
+        "-O",
+        format.equals("raw") ? "luks" : format,
+        "-o",
+        format.equals("raw")
+            ? "key-secret=s,iter-time=10"
+            : "encrypt.format=luks,encrypt.key-secret=s,encrypt.iter-time=10",
+        plain.toString(),
+        encrypted.toString());
+    String secret = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
+    host.virsh(
+        "secret-define",
+        file("<secret ephemeral='yes' private='no'><uuid>%s</uuid></secret>".formatted(secret)));
+    define(
+        name,
+        "<disk type='file'><driver type='%s'/><source file='%s'/><target dev='vda'/><encryption format='luks'><secret type='passphrase' uuid='%s'/></encryption></disk>"
+            .formatted(format, encrypted, secret));
+    assertThat(group.refused("vm", "add", name))
+        .as("the secret has no value")
+        .contains("unsupported");
+    host.virsh("secret-set-value", secret, "--file", word.toString(), "--plain");
+
+    JsonNode added = group.other("vm", "add", name, "--schedule", "1d");
+    restore(name, "--as", name + "2");
+
+    assertThat(added.path("warnings").toString()).contains("vda is encrypted, but its backups");
+    assertThat(source(name + "2", "vda")).hasSameBinaryContentAs(plain);
+    host.virsh("start", name + "2", "--paused");
+  }
+
+  @Test
+  void aMissingFileAffectsOnlyItsOwnDisk() throws Exception {
+    Path iso = image("install.iso", 8);
+    Path data = image("iso-b", 9);
+    define(
+        "iso",
+        disk(image("iso-a", 10), "vda")
+            + disk(data, "vdb")
+            + "<disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>"
+                .formatted(iso));
+    group.other("vm", "add", "iso");
+    Files.delete(iso);
+    group.other("backup", "full", "iso-*");
+    Files.delete(data);
+
+    JsonNode listed = group.other("vm", "list");
+
+    assertThat(Schema.of("vm-list").misfits(listed)).isEmpty();
+    assertThat(listed.findValuesAsText("problem"))
+        .anyMatch(problem -> problem.contains("vdb of VM iso"));
+    assertThat(group.refused("backup", "hash", "iso-vdb"))
+        .contains("cannot open disk vdb of VM iso");
+    group.other("backup", "hash", "iso-vda");
+    assertThat(group.refused("doctor", "iso-definition"))
+        .contains("vm-incomplete", "iso-b is missing", "install.iso is not backed up");
+  }
+
+  @Test
+  void aMissingBackingFileFailsTheBackupWithAReason() throws Exception {
+    Path base = image("base", 11);
+    Path overlay = directory.resolve("overlay");
+    tools.run(
+        "qemu-img",
+        "create",
+        "-q",
+        "-f",
+        "qcow2",
+        "-F",
+        "raw",
+        "-b",
+        base.toString(),
+        overlay.toString());
+    define("chain", disk(overlay, "vda").replace("<source", "<driver type='qcow2'/><source"));
+    group.other("vm", "add", "chain");
+    Files.delete(base);
+
+    assertThat(group.refused("backup", "full", "chain-vda"))
+        .contains("cannot open disk vda of VM chain");
+  }
+
+  private JsonNode restore(String... arguments) throws Exception {
+    List<String> line = new ArrayList<>(List.of("vm", "restore", "--to", directory.toString()));
+    line.addAll(List.of(arguments));
+    JsonNode restored = group.other(line.toArray(String[]::new));
+    assertThat(Schema.of("vm-restore").misfits(restored)).isEmpty();
+    return restored;
+  }
+
+  private Path source(String machine, String target) throws Exception {
+    return Path.of(
+        VirtualMachine.parse(host.virsh("dumpxml", machine))
+            .disk(target)
+            .orElseThrow()
+            .source()
+            .orElseThrow());
+  }
+
+  private Path image(String name, int seed) throws IOException {
+    return image(directory.resolve(name), seed);
+  }
+
+  static Path image(Path file, int seed) throws IOException {
+    byte[] content = new byte[4 << 20];
+    new Random(seed).nextBytes(content);
+    return Files.write(file, content);
+  }
+
+  static String disk(Path file, String target) {
+    return "<disk type='file'><source file='%s'/><target dev='%s'/></disk>".formatted(file, target);
+  }
+
+  private void define(String name, String devices) throws Exception {
+    host.define(name, "", devices);
+  }
+
+  private String file(String xml) throws IOException {
+    return Files.writeString(directory.resolve("new.xml"), xml).toString();
+  }
+}

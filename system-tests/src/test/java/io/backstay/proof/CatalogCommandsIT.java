@@ -1,0 +1,86 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.cli.LiveGroup;
+import io.backstay.cli.harness.Answer;
+import io.backstay.cli.harness.ThreeHosts;
+import io.backstay.twin.Prerequisites;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * An operator adds, inspects, recovers and removes the nodes of a catalog (rules C7, C15 and C17).
+ */
+@Tag("system")
+class CatalogCommandsIT {
+  @TempDir private Path directory;
+
+  private static String code(Answer answer) {
+    return answer.error().path("code").asText();
+  }
+
+  @Test
+  void changesSurviveALockoutNewNodesAndTheReturnToOneNode() throws Exception {
+    Prerequisites.requireTemporal();
+    try (LiveGroup first = new LiveGroup(directory.resolve("group"))) {
+      ThreeHosts hosts = ThreeHosts.start(first, System.out::println);
+      hosts.awaitSettled();
+      assertThat(first.backstay("catalog", "status").fitting("catalog-status").path("nodes"))
+          .hasSize(3);
+      Path disk = Volumes.make(directory.resolve("vol0.img"), 4, 10);
+      first.succeed(
+          "volume",
+          "add",
+          "vol0",
+          "--kind",
+          "plain",
+          "--device",
+          disk.toString(),
+          "--archive",
+          "a0");
+
+      String export = directory.resolve("export").toString();
+      assertThat(
+              first
+                  .backstay("catalog", "export", export)
+                  .fitting("catalog-export")
+                  .path("volumes")
+                  .asInt())
+          .isOne();
+      String node = first.layout().serverDirectory("c0").toString();
+      assertThat(
+              first
+                  .backstay("catalog", "inspect", node)
+                  .fitting("catalog-inspect")
+                  .at("/0/files/voters"))
+          .hasSize(3);
+      assertThat(code(first.ask("catalog", "recover", "--yes"))).isEqualTo("wrong-state");
+      assertThat(code(first.ask("catalog", "remove", "drill2"))).isEqualTo("wrong-state");
+
+      first
+          .backstay("catalog", "recover", "--without", "drill2", "--from", export, "--yes")
+          .fitting("catalog-recover");
+      assertThat(first.succeed("catalog", "status").path("nodes")).hasSize(1);
+      first.succeed("backup", "full", "vol0");
+
+      assertThat(first.succeed("catalog", "add", "drill2", "drill3").path("nodes")).hasSize(3);
+      first.succeed(
+          "schedule",
+          "add",
+          "nightly",
+          "--run",
+          "backup-hash",
+          "--volumes",
+          "vol0",
+          "--every",
+          "7d");
+      assertThat(first.succeed("catalog", "remove", "drill2", "drill3").path("nodes")).hasSize(1);
+      assertThat(first.succeed("schedule", "list").findValuesAsText("schedule"))
+          .contains("nightly");
+      first.succeed("backup", "hash", "vol0");
+    }
+  }
+}

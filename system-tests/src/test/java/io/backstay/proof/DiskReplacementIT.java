@@ -1,0 +1,285 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.LiveGroup;
+import io.backstay.cli.harness.Answer;
+import io.backstay.device.LinuxMounts;
+import io.backstay.device.Tools;
+import io.backstay.model.PoolScheme;
+import io.backstay.pool.Pool;
+import io.backstay.seam.Time;
+import io.backstay.twin.Await;
+import io.backstay.twin.Sample;
+import io.backstay.wire.Cbor;
+import java.io.File;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Rules Q16 and Q17: the procedures of docs/pools.md, with real processes. Each disk is a tmpfs,
+ * and is plugged into a slot with a bind mount, so that it keeps its files when it is pulled out.
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("kill")
+class DiskReplacementIT {
+  private static final int IMAGE_MEBIBYTES = 24;
+
+  @TempDir private Path directory;
+  private final Deque<Path> mounted = new ArrayDeque<>();
+  private final Map<Integer, Path> disks = new HashMap<>();
+  private LiveGroup group;
+  private Path source;
+
+  @AfterEach
+  void stop() throws Exception {
+    try {
+      if (group != null) group.close();
+    } finally {
+      for (Path at : mounted) DiskTroubleIT.sh("umount --lazy " + at);
+    }
+  }
+
+  @Test
+  void aPoolIsRepairedAndItsDisksAreReplacedWithTheDocumentedCommands() throws Exception {
+    DiskTroubleIT.needRootAnd("mount");
+    List<String> slots = new ArrayList<>();
+    for (int slot = 1; slot <= 6; slot++) slots.add(plug(slot, newDisk()));
+    group =
+        LiveGroup.launched(
+            directory.resolve("group"),
+            "--archives",
+            "2",
+            "--disks",
+            "a0=" + String.join(",", slots));
+    source = Volumes.make(directory.resolve("source"), IMAGE_MEBIBYTES, Sample.seed());
+    group.succeed(
+        "volume",
+        "add",
+        "vol0",
+        "--kind",
+        "plain",
+        "--device",
+        source.toString(),
+        "--archive",
+        "a0");
+    group.succeed("backup", "full", "vol0");
+
+    aPlainArchiveSaysThatItHasNoPool();
+    aCorruptShardIsFoundAndRepaired();
+    aDiskIsReplacedInFiveSteps();
+    theNewDiskHasItsShards();
+    withThreeDisksMissingNoneIsGivenUpByMistake();
+    aDiskIsDrainedOntoASpare();
+  }
+
+  private void aPlainArchiveSaysThatItHasNoPool() {
+    for (String line :
+        List.of(
+            "disk status a1",
+            "disk init a1 /mnt/d",
+            "disk fail a1 /mnt/d --yes",
+            "object verify vol0 --archive a1"))
+      assertThat(group.ask(line.split(" ")).error().path("message").asText())
+          .isEqualTo("a1 has no pool of disks");
+  }
+
+  private void aCorruptShardIsFoundAndRepaired() throws Exception {
+    String image =
+        group
+            .backstay("object", "list", "vol0")
+            .fitting("object-list")
+            .findValuesAsText("object")
+            .stream()
+            .filter(name -> name.endsWith(".raw"))
+            .findFirst()
+            .orElseThrow();
+    flipABitInTheLargestFile(disks.get(2));
+
+    Answer found = group.run("object", "verify", image);
+    assertThat(found.exit()).as("%s", found).isEqualTo(9);
+    assertThat(found.out())
+        .contains("CORRUPT on " + slot(2), "recoverable: yes (5 of 6 shards intact)");
+
+    JsonNode repaired = group.backstay("object", "repair", "vol0").fitting("object-check");
+    assertThat(repaired.at("/found/repaired").asInt()).isOne();
+    assertThat(repaired.at("/found/reports")).hasSize(1);
+    group.succeed("object", "verify", "vol0");
+  }
+
+  private void aDiskIsReplacedInFiveSteps() throws Exception {
+    Path old = pull(3);
+    Await.until("the disk is missing", () -> state(3).equals("MISSING"));
+
+    JsonNode unconfirmed = group.ask("disk", "fail", "a0", slot(3)).error();
+    assertThat(unconfirmed.toString()).contains("on the disk " + slot(3));
+    assertThat(unconfirmed.path("next").toString()).contains("--yes");
+    assertThat(group.ask("disk", "fail", "a0", slot(1)).error().toString())
+        .contains("on the healthy disk " + slot(1));
+    Answer failed = group.run("disk", "fail", "a0", slot(3), "--yes");
+    assertThat(failed.exit()).as("%s", failed).isZero();
+    assertThat(failed.out()).contains("backstay disk init a0 " + slot(3));
+
+    unsuitableDisksAreRefused(old);
+    plug(3, newDisk());
+
+    group.backstay("disk", "init", "a0", slot(3)).fitting("disk-init");
+
+    String run =
+        group.succeed("disk", "add", "a0", slot(3), "--detach").path("workflowId").asText();
+    group.killAndAwaitNext("a0");
+    JsonNode added = group.backstay("run", "wait", run).fitting("disk-change");
+    assertThat(added.at("/pool/healthy").asBoolean()).as("%s", added).isTrue();
+  }
+
+  private void unsuitableDisksAreRefused(Path stale) throws Exception {
+    isRefusedAndUnchanged(Path.of(slot(3)));
+
+    Path used = newDisk();
+    Files.writeString(used.resolve("notes.txt"), "somebody's data");
+    Path foreign = newDisk();
+    Pool.create(
+        new Pool.Settings("other/a0", new PoolScheme(1, 0), List.of(foreign.toString())),
+        new LinuxMounts(new Tools("")),
+        Time.system());
+    for (Path disk : List.of(used, foreign, stale)) {
+      plug(3, disk);
+      isRefusedAndUnchanged(disk);
+      pull(3);
+    }
+  }
+
+  private void isRefusedAndUnchanged(Path disk) throws IOException {
+    Map<Path, String> before = contents(disk);
+    for (String verb : List.of("init", "add")) {
+      Answer refused = group.ask("disk", verb, "a0", slot(3));
+      assertThat(refused.exit()).as("%s", refused).isEqualTo(4);
+      assertThat(refused.error().path("message").asText()).contains(slot(3));
+    }
+    assertThat(contents(disk)).isEqualTo(before);
+  }
+
+  /** Without two of the old disks, every stripe needs the new one. */
+  private void theNewDiskHasItsShards() throws Exception {
+    pull(1);
+    pull(2);
+    Await.until("no redundancy is left", () -> poolState().equals("RESTORE_ONLY"));
+    restoreIsRight("restored-1");
+  }
+
+  private void withThreeDisksMissingNoneIsGivenUpByMistake() throws Exception {
+    pull(4);
+    Await.until("the pool is unavailable", () -> poolState().equals("UNAVAILABLE"));
+    Answer refused = group.ask("disk", "fail", "a0", slot(4), "--yes", "--accept-loss");
+    assertThat(refused.exit()).as("%s", refused).isEqualTo(4);
+    assertThat(refused.err()).contains("only 3 disks would be left");
+
+    for (int slot : List.of(1, 2, 4)) plug(slot, disks.get(slot));
+    Await.until("the pool is healthy", () -> poolState().equals("HEALTHY"));
+  }
+
+  private void aDiskIsDrainedOntoASpare() throws Exception {
+    plug(7, newDisk());
+    group.succeed("disk", "init", "a0", slot(7));
+    group.succeed("disk", "add", "a0", slot(7));
+    group.succeed("disk", "drain", "a0", slot(5));
+    pull(5);
+    assertThat(state(5)).isEmpty();
+    group.succeed("object", "verify", "vol0");
+    restoreIsRight("restored-2");
+  }
+
+  private void restoreIsRight(String name) throws IOException {
+    Path restored = directory.resolve(name);
+    group.succeed("restore", "vol0", "--to", restored.toString());
+    assertThat(Files.mismatch(source, restored)).isEqualTo(-1);
+  }
+
+  /** Missing while the archive restarts. */
+  private JsonNode pool() {
+    LiveGroup.Ran status = group.backstay("disk", "status", "a0");
+    return (status.exit() == 0 ? status.fitting("disk-status") : status.json()).at("/0/pool");
+  }
+
+  private String poolState() {
+    return pool().path("state").asText();
+  }
+
+  private String state(int slot) {
+    for (JsonNode disk : pool().path("disks"))
+      if (disk.path("path").asText().equals(slot(slot))) return disk.path("state").asText();
+    return "";
+  }
+
+  private String slot(int number) {
+    return directory.resolve("d" + number).toString();
+  }
+
+  private Path newDisk() throws Exception {
+    Path disk = Files.createTempDirectory(directory, "disk");
+    mount("-t tmpfs -o size=512m,mode=0700 tmpfs", disk);
+    return disk;
+  }
+
+  private String plug(int slot, Path disk) throws Exception {
+    mount("--bind " + disk, Files.createDirectories(Path.of(slot(slot))));
+    disks.put(slot, disk);
+    return slot(slot);
+  }
+
+  private void mount(String what, Path at) throws Exception {
+    assertThat(DiskTroubleIT.sh("mount %s %s".formatted(what, at))).isZero();
+    mounted.push(at);
+  }
+
+  private Path pull(int slot) throws Exception {
+    assertThat(DiskTroubleIT.sh("umount --lazy " + slot(slot))).isZero();
+    mounted.remove(Path.of(slot(slot)));
+    return disks.get(slot);
+  }
+
+  /** The time of the last change of each file and directory, and the hash of each file. */
+  private static Map<Path, String> contents(Path disk) throws IOException {
+    Map<Path, String> contents = new TreeMap<>();
+    try (Stream<Path> all = Files.walk(disk)) {
+      for (Path path : all.toList())
+        contents.put(
+            path,
+            Files.getLastModifiedTime(path)
+                + (Files.isDirectory(path) ? "" : Cbor.hash(Files.readAllBytes(path))));
+    }
+    return contents;
+  }
+
+  private static void flipABitInTheLargestFile(Path disk) throws IOException {
+    File largest;
+    try (Stream<Path> all = Files.walk(disk.resolve(LinuxMounts.DIRECTORY).resolve("shards"))) {
+      largest = all.map(Path::toFile).max(Comparator.comparingLong(File::length)).orElseThrow();
+    }
+    try (RandomAccessFile file = new RandomAccessFile(largest, "rw")) {
+      long middle = file.length() / 2;
+      file.seek(middle);
+      int old = file.read();
+      file.seek(middle);
+      file.write(old ^ 1);
+    }
+  }
+}

@@ -1,0 +1,51 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.CommandLines;
+import io.backstay.cli.harness.Answer;
+import io.backstay.twin.Prerequisites;
+import io.backstay.twin.Sample;
+import io.backstay.wire.Cbor;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** A rehearsed failure is detected and repaired, and nothing is lost (rules P9, P10 and P17). */
+@Timeout(value = 8, unit = TimeUnit.MINUTES)
+@Tag("kill")
+class DrillIT {
+  static Stream<String> kinds() {
+    return Sample.of(
+        List.of(
+            "archive-lost",
+            "proxy-lost",
+            "catalog-lost",
+            "temporal-lost",
+            "metadata-lost",
+            "volume-lost",
+            "disks-lost"),
+        1)
+        .stream();
+  }
+
+  @ParameterizedTest
+  @MethodSource("kinds")
+  void everyByteSurvivesTheDrill(String kind, @TempDir Path directory) throws Exception {
+    Prerequisites.requireTemporal();
+    Answer ran = CommandLines.run(directory, "-o", "json", "drill", kind);
+    assertThat(ran.exit()).as(ran.err()).isZero();
+    JsonNode result = Cbor.json().readTree(ran.out()).path(0);
+    assertThat(result.path("kind").asText()).isEqualTo(kind);
+    assertThat(result.path("bytesCompared").asLong()).isPositive();
+    // The report is kept for auditors.
+    assertThat(CommandLines.run(directory, "drill", "report").out()).contains(kind);
+  }
+}

@@ -1,0 +1,57 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.cli.LiveGroup;
+import io.backstay.seam.Time;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * A client writes to two storages while the target changes, and each process gets SIGKILL in the
+ * middle (rule R8). Both storages and the restored volume have every byte.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("kill")
+class KilledTwinsIT {
+  @AutoClose private LiveGroup group;
+  @AutoClose private ContinuousVolume volume;
+
+  @BeforeAll
+  void start(@TempDir Path directory) throws Exception {
+    group = LiveGroup.launched(directory.resolve("group"), "--storages", "2");
+    volume = ContinuousVolume.add(group, "vol0", List.of("a0"), 3, "--on", "s0");
+    group.succeed("volume", "standby", "add", "vol0", "--on", "s1");
+    volume.join("s1");
+    volume.backUp();
+  }
+
+  static Stream<String> parties() {
+    return Stream.of("s0", "s1", "a0", "p0", "w0", "temporal");
+  }
+
+  @ParameterizedTest(name = "{0} is killed while the target changes")
+  @MethodSource("parties")
+  void everyByteIsCorrect(String party) throws Exception {
+    String next = volume.show().path("storage").asText().equals("s0") ? "s1" : "s0";
+    LiveGroup.Running command = group.start("target", "set", "vol0", next);
+    Transfers.awaitSent(group, next + "/storage", "vol0", 0, command);
+    group.kill(party);
+    LiveGroup.Ran answer = command.await();
+    assertThat(answer.exit()).as("%s%n%s", answer, group.logs()).isZero();
+    assertThat(volume.show().path("storage").asText()).isEqualTo(next);
+    volume.assertStoragesAreEqual();
+    volume.compareCopies(System.out::println);
+    volume.writes().start();
+    while (!volume.show().at("/standbys/0/state").asText().equals("SYNC_READY"))
+      Time.system().sleep(LiveGroup.ASK_EVERY);
+  }
+}

@@ -1,0 +1,88 @@
+package io.backstay.proof;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.LiveGroup;
+import io.backstay.twin.Await;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The primary archive of two volumes is lost while a client writes. Both volumes get a new copy
+ * without a command, but not while a second of the three archives is away too (rule Q12).
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("kill")
+class NewCopiesIT {
+  @Test
+  void theVolumesOfALostArchiveGetANewCopy(@TempDir Path directory) throws Exception {
+    Path source = Volumes.make(directory.resolve("plain.img"), 8, 1);
+    try (LiveGroup group =
+            LiveGroup.launched(directory.resolve("group"), "--archives", "3", "--test");
+        ContinuousVolume volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3)) {
+      volume.backUp();
+      group.succeed(
+          "volume",
+          "add",
+          "plain",
+          "--kind",
+          "plain",
+          "--device",
+          source.toString(),
+          "--archive",
+          "a0,a1");
+      group.succeed("backup", "full", "plain");
+      group.succeed("run", "wait", "replicate/plain/a1");
+      group.succeed(
+          "policy", "add", "all", "--volumes", "*", "--every", "1d", "--repair-after", "30s");
+
+      long hanging = group.pid("a1");
+      LiveGroup.signal("STOP", hanging);
+      group.succeed("test", "fail-server", "a0", "--duration", "1h");
+      // These backups hold their volumes while they wait for a0.
+      group.succeed("backup", "hash", "vol0", "--detach");
+      group.succeed("backup", "hash", "plain", "--detach");
+      Await.slowlyUntil(
+          "the repair waits for a person",
+          () -> repairs(group).path("waiting").path(0).path("reason").asText().equals("most-away"));
+      assertThat(group.backstay("doctor").json().toString())
+          .contains("new-copies", "2 of 3 archives do not answer");
+
+      LiveGroup.signal("CONT", hanging);
+      Await.slowlyUntil("a copy has begun", () -> Files.exists(volume.at("a2", "archive")));
+      group.kill("w0");
+      group.kill("temporal");
+      Await.slowlyUntil(
+          "both volumes have a new copy", () -> repairs(group).path("completed").asInt() == 2);
+
+      assertThat(volume.show().path("primary").asText()).isEqualTo("a0");
+      Path restored = directory.resolve("restored.img");
+      group.succeed("restore", "plain", "--archive", "a2", "--to", restored.toString());
+      Volumes.assertSameBytes(source, restored);
+      volume.writes().pause();
+      long end = volume.snapshot("after-the-repair");
+      volume.await("a2 follows the log", () -> volume.newest("a2") >= end);
+      volume.assertWritten(
+          Instant.MAX, volume.restore("--gid", "" + end, "--archive", "a2").image());
+      assertThat(group.succeed("repair", "start").path("copied")).isEmpty();
+
+      // The archive returns after all, and catches up. The new copy stays.
+      volume.writes().start();
+      group.succeed("test", "end");
+      volume.compareCopies(System.out::println);
+      assertThat(volume.show().path("archives")).hasSize(3);
+    }
+  }
+
+  private static JsonNode repairs(LiveGroup group) {
+    return group.backstay("repair", "status").json().path("newCopies");
+  }
+}

@@ -1,0 +1,38 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ScheduleRecord;
+import io.backstay.policy.RetentionSchedules;
+import io.backstay.workflow.ForEachVolume;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+
+/** The run of the schedule that {@code retain set} adds (rule G4). */
+class AutomaticRetentionIT {
+  private static final TestGroup GROUP = TestGroup.start();
+
+  @AfterAll
+  static void stop() throws Exception {
+    GROUP.close();
+  }
+
+  private static String done() throws Exception {
+    ScheduleRecord daily = RetentionSchedules.newAutomatic("a0", List.of(), Instant.EPOCH);
+    var input = new ForEachVolume.Input(daily.volumes(), daily.run(), daily.with());
+    Outcome outcome = GROUP.await(GROUP.runs.start(input));
+    assertThat(outcome).isInstanceOf(Outcome.Completed.class);
+    return ((Outcome.Completed) outcome).result().path("done").toString();
+  }
+
+  @Test
+  void automaticRetentionCoversOnlyVolumesThatAreDue() throws Exception {
+    GROUP.servers.protectLogged("log0", 10);
+    GROUP.servers.protectLogged("log1", 10);
+    assertThat(done()).isEqualTo("[]");
+    GROUP.servers.retainFrom("log1", Instant.EPOCH);
+    assertThat(done()).isEqualTo("[\"log1\"]");
+  }
+}

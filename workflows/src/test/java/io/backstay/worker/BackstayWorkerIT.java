@@ -1,0 +1,117 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.activity.MemoryServers;
+import io.backstay.activity.QuickTime;
+import io.backstay.activity.TemporalHolders;
+import io.backstay.seam.Time;
+import io.backstay.workflow.FullBackup;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.temporal.serviceclient.WorkflowServiceStubs;
+import io.temporal.testserver.TestServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The worker with the Java test server, which a demo may use instead (rule F3). */
+class BackstayWorkerIT {
+  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+
+  private final QuickTime time = new QuickTime();
+  private final MemoryServers servers = new MemoryServers(time);
+  private final int port = freePort();
+  private final TemporalAccess access = TemporalAccess.open("127.0.0.1:" + port);
+  private final TestServer.PortBoundTestServer temporal = TestServer.createPortBoundServer(port);
+  private final Runs runs = Runs.connect(access, "demo", "g0", Time.system());
+
+  private static int freePort() {
+    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return socket.getLocalPort();
+    } catch (IOException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @BeforeEach
+  void protect() {
+    servers.protect("vol0", 1);
+  }
+
+  @AfterEach
+  void close() {
+    runs.close();
+    temporal.close();
+  }
+
+  private BackstayWorker start() {
+    return BackstayWorker.start(
+        new WorkerSettings(
+            access, "demo", "g0", Runs.TASK_QUEUE, WorkerSettings.TemporalKind.TEST_SERVER),
+        servers,
+        new SimpleMeterRegistry(),
+        time);
+  }
+
+  @Test
+  void runsWorkWithoutSearchAttributesAndAreListed() throws Exception {
+    try (BackstayWorker worker = start()) {
+      Started started = runs.start(INPUT);
+      assertThat(runs.await(started, Duration.ofSeconds(60)))
+          .containsInstanceOf(Outcome.Completed.class);
+      assertThat(worker.searchable()).isFalse();
+      assertThat(worker.trouble()).isEmpty();
+    }
+    assertThat(runs.list(Optional.of("vol0"), Runs.Which.ALL, 5))
+        .extracting(RunRow::state)
+        .containsExactly(RunRow.State.COMPLETED);
+  }
+
+  /** Rule K3: closing a worker stops no operation; the next worker attaches to it. */
+  @Test
+  void theNextWorkerResumesWatchingForAClosedOne() throws Exception {
+    servers.holdStill();
+    Started started;
+    try (BackstayWorker worker = start()) {
+      started = runs.start(INPUT);
+      while (servers.operations("s0").isEmpty()) Thread.onSpinWait();
+      assertThat(worker.trouble()).isEmpty();
+    }
+    servers.resume();
+    try (BackstayWorker next = start()) {
+      assertThat(runs.await(started, Duration.ofSeconds(60)))
+          .containsInstanceOf(Outcome.Completed.class);
+      assertThat(next.trouble()).isEmpty();
+    }
+    assertThat(servers.operations("s0")).hasSize(1);
+    assertThat(servers.journal()).doesNotContain("s0 Cancel");
+  }
+
+  /**
+   * Rule K2: a holder counts as open if the latest run is open and has the holder's original run
+   * id.
+   */
+  @Test
+  void aHolderIsOpenWhenItsLatestRunIsItsOwnOrTemporalCannotTell() throws Exception {
+    Started started = runs.start(INPUT);
+    WorkflowServiceStubs stubs = stubs(access);
+    TemporalHolders holders = new TemporalHolders(stubs, "demo");
+    assertThat(holders.isOpen("full-backup/vol0", started.run().runId())).isTrue();
+    assertThat(holders.isOpen("full-backup/vol0", "another-run")).isFalse();
+    assertThat(holders.isOpen("full-backup/vol9", started.run().runId())).isFalse();
+    stubs.shutdownNow();
+    WorkflowServiceStubs away = stubs(TemporalAccess.open("127.0.0.1:" + freePort()));
+    assertThat(new TemporalHolders(away, "demo").isOpen("x", "y")).isTrue();
+    away.shutdownNow();
+  }
+
+  private static WorkflowServiceStubs stubs(TemporalAccess access) {
+    return WorkflowServiceStubs.newServiceStubs(
+        access.stubs().setRpcTimeout(Duration.ofSeconds(5)).build());
+  }
+}

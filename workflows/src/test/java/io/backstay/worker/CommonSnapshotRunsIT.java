@@ -1,0 +1,123 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.ProtectionRecordBuilder;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.wire.CommonCommand;
+import io.backstay.workflow.CommonSnapshot;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.Snapshot;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Rule S5: the run that takes one snapshot of log0 on s0 and log1 on s1. */
+class CommonSnapshotRunsIT {
+  private static final CommonSnapshot.Input BOTH =
+      new CommonSnapshot.Input("log1,log0", "both", null, null);
+
+  @AutoClose private final TestGroup group = TestGroup.start();
+
+  @BeforeEach
+  void protect() {
+    group.servers.protectLogged("log0", 1);
+    group.servers.protectLogged("log1", 2);
+    ProtectionRecord record = group.servers.recordAt("s0", "log1").orElseThrow();
+    group.servers.protect(ProtectionRecordBuilder.builder(record).storage("s1").build());
+  }
+
+  private List<String> steps(String... names) {
+    return group.servers.journal().stream()
+        .map(call -> call.substring("s0 ".length()))
+        .filter(List.of(names)::contains)
+        .toList();
+  }
+
+  private void refuseReleaseAtS1(RefusalCode code) {
+    group.servers.refuse(
+        (server, command) -> server.equals("s1") && command instanceof CommonCommand.ReleaseWrites,
+        Refusal.of(code, "too late"));
+  }
+
+  @Test
+  void everyVolumeFinishesAStepBeforeAnyBeginsTheNext() throws Exception {
+    CommonSnapshot.Result result = group.completed(BOTH, CommonSnapshot.Result.class);
+
+    assertThat(steps("HoldWrites", "ReleaseWrites", "RecordCommon"))
+        .containsExactly(
+            "HoldWrites",
+            "HoldWrites",
+            "ReleaseWrites",
+            "ReleaseWrites",
+            "RecordCommon",
+            "RecordCommon");
+    assertThat(result.snapshots())
+        .containsExactly(
+            new Snapshot.Result("log0", 1, result.time(), "both", true, "a0"),
+            new Snapshot.Result("log1", 2, result.time(), "both", true, "a0"));
+  }
+
+  @Test
+  void nothingIsLabelledUnlessEveryHoldIsConfirmed() throws Exception {
+    refuseReleaseAtS1(RefusalCode.UNKNOWN_OPERATION);
+
+    Refusal refusal = group.refused(BOTH);
+
+    assertThat(refusal.found()).isEqualTo("too late");
+    assertThat(steps("RecordCommon")).isEmpty();
+    assertThat(steps("AbandonCommon")).as("five attempts at two servers").hasSize(10);
+  }
+
+  @Test
+  void clocksThatDifferFailTheRunAtOnce() throws Exception {
+    refuseReleaseAtS1(RefusalCode.CLOCK_DOUBT);
+
+    assertThat(group.refused(BOTH).code()).isEqualTo(RefusalCode.CLOCK_DOUBT);
+    assertThat(steps("HoldWrites")).hasSize(2);
+  }
+
+  @Test
+  void noVolumeIsDisturbedWhileAStorageServerIsUnreachable() throws Exception {
+    group.servers.stop("s1");
+    Started started = group.begin(BOTH);
+    group.until(() -> Collections.frequency(group.servers.journal(), "s0 ListVolumes") > 1);
+    assertThat(steps("PrepareCommon")).isEmpty();
+
+    group.servers.restart("s1");
+
+    assertThat(group.completed(started, CommonSnapshot.Result.class).snapshots()).hasSize(2);
+  }
+
+  @Test
+  void aPlainVolumeIsRefused() throws Exception {
+    Refusal refusal = group.refused(new CommonSnapshot.Input("log0,vol0", null, null, null));
+
+    assertThat(refusal.code()).isEqualTo(RefusalCode.NEEDS_LOG);
+    assertThat(steps("PrepareCommon")).isEmpty();
+  }
+
+  @Test
+  void aVolumeThatIsListedTwiceIsRefused() {
+    assertThatThrownBy(() -> new CommonSnapshot.Input("log0,log1,log0", null, null, null))
+        .hasMessageContaining("log0 is listed twice");
+  }
+
+  @Test
+  void aScheduleTakesOneSnapshotOfAllItsVolumes() throws Exception {
+    group.completed(
+        new ForEachVolume.Input("log*", "CommonSnapshot", null), ForEachVolume.Result.class);
+
+    Point first = group.servers.points("log0").getLast();
+    assertThat(first.explicit()).isTrue();
+    assertThat(group.servers.points("log1").getLast().time()).isEqualTo(first.time());
+    assertThat(steps("HoldWrites", "RecordCommon"))
+        .containsExactly("HoldWrites", "HoldWrites", "RecordCommon", "RecordCommon");
+  }
+}

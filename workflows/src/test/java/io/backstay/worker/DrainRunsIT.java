@@ -1,0 +1,130 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Role;
+import io.backstay.model.Shipping;
+import io.backstay.model.VolumeKind;
+import io.backstay.wire.Command;
+import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.Drain;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The Drain and DrainVolume runs (rule R9). */
+class DrainRunsIT {
+  private final TestGroup group = TestGroup.start();
+
+  @BeforeEach
+  void protect() {
+    group.servers.protectLogged("log0", 4);
+    group.servers.protectLogged("log1", 4);
+    group.servers.addArchive("a1");
+  }
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private ProtectionRecord record(String volume) {
+    ProtectionRecord record = group.servers.recordAt("c0", volume).orElseThrow();
+    assertThat(group.servers.recordAt(record.storage(), volume)).contains(record);
+    return record;
+  }
+
+  private Drain.Result drain(String server, String to) throws Exception {
+    return group.completed(group.runs.start(new Drain.Input(server, to, null)), Drain.Result.class);
+  }
+
+  /** The old copies remain as they are. */
+  @Test
+  void allVolumesAreMovedOffAnArchive() throws Exception {
+    int before = group.servers.points("log0").size();
+    Drain.Result result = drain("a0", null);
+    assertThat(result.failed()).isEmpty();
+    assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
+    for (String volume : result.moved()) {
+      assertThat(record(volume).copies()).isEqualTo(List.of("a1"));
+      assertThat(group.servers.isAt("a0", volume)).isTrue();
+    }
+    assertThat(group.servers.points("log0")).hasSizeGreaterThanOrEqualTo(before);
+    assertThat(group.servers.isSteady()).isTrue();
+    assertThat(drain("a0", null).moved()).isEmpty();
+  }
+
+  @Test
+  void aVolumeThatFailsDoesNotStopTheOthersAndIsLeftForTheNextRun() throws Exception {
+    group.servers.refuse(
+        (_, command) -> command instanceof Command.Start start && start.volume().equals("log1"),
+        Refusal.of(RefusalCode.WRONG_STATE, "it is stopped"));
+    Drain.Result first = drain("a0", null);
+    assertThat(first.moved()).containsExactlyInAnyOrder("vol0", "log0");
+    assertThat(first.failed()).containsOnlyKeys("log1");
+    assertThat(first.failed().get("log1")).contains("it is stopped");
+    assertThat(group.servers.recordAt("s0", "log1").orElseThrow().primary()).isEqualTo("a0");
+    group.servers.undisturbed();
+    assertThat(drain("a0", null).moved()).containsExactly("log1");
+  }
+
+  @Test
+  void volumesWithAnotherCopyAreMovedOffADeadArchive() throws Exception {
+    group.servers.forget("vol0");
+    for (String volume : List.of("log0", "log1"))
+      group.servers.protect(record(volume).withArchive("a1"));
+    group.servers.stop("a0");
+    assertThat(drain("a0", null).moved()).containsExactlyInAnyOrder("log0", "log1");
+    assertThat(record("log0").copies()).isEqualTo(List.of("a1"));
+  }
+
+  /** A person accepts that only this archive has the older points. */
+  @Test
+  void volumesThatOnlyADeadArchiveHadAreBackedUpAgain() throws Exception {
+    group.servers.stop("a0");
+    Drain.Result result =
+        group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
+    assertThat(result.failed()).isEmpty();
+    assertThat(result.moved()).containsExactlyInAnyOrder("vol0", "log0", "log1");
+    assertThat(record("log0").copies()).isEqualTo(List.of("a1"));
+    assertThat(record("vol0").copies()).isEqualTo(List.of("a1"));
+  }
+
+  @Test
+  void anotherProxyTakesOver() throws Exception {
+    group.servers.add("p1", Role.PROXY);
+    Drain.Result result = drain("p0", null);
+    assertThat(result.failed()).isEmpty();
+    assertThat(result.moved()).containsExactlyInAnyOrder("log0", "log1");
+    Shipping shipping = record("log0").shipping().orElseThrow();
+    assertThat(shipping.allProxies()).isEqualTo(List.of("p1"));
+    assertThat(record("vol0").kind()).isEqualTo(VolumeKind.PLAIN);
+  }
+
+  @Test
+  void eachVolumeSaysWhatIsMissingIfNoServerCanTakeOver() throws Exception {
+    assertThat(drain("p0", null).failed().get("log0"))
+        .contains("there is no other proxy")
+        .contains("up --proxies");
+    Map<String, String> atStorage = drain("s0", null).failed();
+    assertThat(atStorage).containsOnlyKeys("vol0", "log0", "log1");
+    assertThat(atStorage.get("vol0")).contains("volume clear vol0");
+    assertThat(atStorage.get("log0")).contains("volume standby add log0");
+  }
+
+  /** The clients have to disconnect from the storage themselves. */
+  @Test
+  void aStandbyBecomesTheTargetWhenAStorageIsDrained() throws Exception {
+    group.completed(
+        new ChangeStandby.Input("log0", "s1", null, null, null), ChangeStandby.Result.class);
+    assertThat(drain("s0", null).failed().get("log0"))
+        .contains("s0 is a standby")
+        .contains("volume standby remove log0 --on s0");
+    assertThat(record("log0").storage()).isEqualTo("s1");
+  }
+}

@@ -1,0 +1,316 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.Point;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.wire.Command;
+import io.backstay.wire.UnreachableException;
+import io.backstay.workflow.Apply;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.Merge;
+import io.backstay.workflow.Replicate;
+import io.backstay.workflow.Snapshot;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The Snapshot, Apply and Merge runs, which need a volume with a log (rules M1 and K5, rule F5).
+ */
+class LoggedRunsIT {
+  private final TestGroup group = TestGroup.start();
+
+  @BeforeEach
+  void protect() {
+    group.servers.protectLogged("log0", 4);
+  }
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private List<Long> gids() {
+    return group.servers.points("log0").stream().map(Point::gid).toList();
+  }
+
+  private static Snapshot.Input snapshot(Boolean await, String request) {
+    return new Snapshot.Input("log0", "before-upgrade", await, request);
+  }
+
+  private static Apply.Input apply(Long gid, Instant at, String archive) {
+    return new Apply.Input("log0", gid, at, null, null, archive);
+  }
+
+  private static Merge.Input merge(long from, long to) {
+    return new Merge.Input("log0", from, to, null);
+  }
+
+  @Test
+  void aSnapshotRunWaitsUntilAnArchiveHasTheSnapshot() throws Exception {
+    Snapshot.Result result = group.completed(snapshot(null, null), Snapshot.Result.class);
+    Point point = group.servers.points("log0").getLast();
+    assertThat(result)
+        .isEqualTo(new Snapshot.Result("log0", 4, point.time(), "before-upgrade", true, "a0"));
+    assertThat(point.explicit()).isTrue();
+    assertThat(point.label()).contains("before-upgrade");
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  /** Rule K2: a snapshot reserves nothing, so it works during a backup and without a catalog. */
+  @Test
+  void aSnapshotNeedsNeitherReservationNorCatalog() throws Exception {
+    group.servers.stop("c0");
+    group.completed(snapshot(null, null), Snapshot.Result.class);
+    assertThat(group.servers.journal()).noneMatch(call -> call.startsWith("c0 "));
+  }
+
+  @Test
+  void aCallerThatDoesNotWaitIsToldThatNoArchiveHasTheSnapshotYet() throws Exception {
+    Snapshot.Result result = group.completed(snapshot(false, null), Snapshot.Result.class);
+    assertThat(result.gid()).isEqualTo(4);
+    assertThat(result.restorable()).isFalse();
+    assertThat(result.archive()).isNull();
+    assertThat(group.servers.journal()).doesNotContain("a0 ListPoints");
+  }
+
+  /** Rule H7: separate runs do the replications, and the backup does not wait for them. */
+  @Test
+  void aBackupIsFollowedByReplicationsToTheReplicas() throws Exception {
+    group.completed(new Replicate.Input("log0", "a1", null, null, null), Replicate.Result.class);
+    RunKey first = group.runs.find("replicate/log0/a1");
+    group.servers.stop("a1");
+    group.completed(new FullBackup.Input("log0", null, null), FullBackup.Result.class);
+    RunKey second = group.runs.find("replicate/log0/a1");
+    assertThat(second).isNotEqualTo(first);
+    group.servers.restart("a1");
+    AtomicReference<Outcome> outcome = new AtomicReference<>();
+    group.until(() -> ended(second, outcome));
+    assertThat(outcome.get()).isInstanceOf(Outcome.Completed.class);
+  }
+
+  private boolean ended(RunKey run, AtomicReference<Outcome> outcome) {
+    try {
+      group.runs.await(run, Duration.ofSeconds(1)).ifPresent(outcome::set);
+      return outcome.get() != null;
+    } catch (UnreachableException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /**
+   * Two simultaneous requests get one snapshot each; only the second contains the writes in
+   * between.
+   */
+  @Test
+  void eachRequestCreatesItsOwnSnapshot() throws Exception {
+    group.servers.stop("a0");
+    Started first = group.begin(snapshot(null, "r1"));
+    group.until(() -> waitsForTheArchive(first));
+    Started second = group.begin(snapshot(null, "r2"));
+    assertThat(second.how()).isEqualTo(Started.How.STARTED);
+    assertThat(group.begin(snapshot(null, "r1")).how()).isEqualTo(Started.How.ATTACHED);
+    group.until(() -> waitsForTheArchive(second));
+    group.servers.restart("a0");
+    assertThat(group.completed(first, Snapshot.Result.class).gid()).isEqualTo(4);
+    assertThat(group.completed(second, Snapshot.Result.class).gid()).isEqualTo(5);
+  }
+
+  private boolean waitsForTheArchive(Started started) {
+    return group.status(started).step().startsWith("waiting until a0 can restore log0 at gid ");
+  }
+
+  /** Rule K4. */
+  @Test
+  void aRunWaitsForAnUnreachableArchive() throws Exception {
+    group.servers.stop("a0");
+    Started started = group.begin(snapshot(null, null));
+    group.until(() -> !waits(started).isEmpty());
+    assertThat(waits(started).getFirst().toString())
+        .startsWith("AwaitPoint since 2026-11-21T08:00:")
+        .contains("a0 at h:9: connection refused");
+    group.servers.restart("a0");
+    assertThat(group.completed(started, Snapshot.Result.class).archive()).isEqualTo("a0");
+    assertThat(gids()).containsExactly(0L, 1L, 2L, 3L, 4L);
+  }
+
+  private List<RunDescription.Waiting> waits(Started started) {
+    try {
+      return group.runs.describe(started.run().workflowId()).waiting();
+    } catch (Exception e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @Test
+  void theWaitEndsIfTheVolumeIsCleared() throws Exception {
+    group.servers.holdStill();
+    Started started = group.begin(snapshot(null, null));
+    group.until(() -> group.servers.operations("s0").size() == 1);
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.ListPoints) group.servers.forget("log0");
+        },
+        (_, _, _) -> {});
+    group.servers.resume();
+    Outcome.Failed failed = (Outcome.Failed) group.end(started);
+    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME);
+  }
+
+  /**
+   * Rule X4: the image becomes a point when its log has arrived; other runs do not wait for that.
+   */
+  @Test
+  void aBackupFinishesWhenItIsRestorableAndNoLongerHoldsTheVolume() throws Exception {
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.ListPoints) group.servers.holdStill();
+        },
+        (_, _, _) -> {});
+    Started started = group.begin(new FullBackup.Input("log0", null, null));
+    group.until(() -> waitsForTheArchive(started));
+    assertThat(group.servers.reservations()).isEmpty();
+    assertThat(gids()).doesNotContain(4L);
+    group.servers.undisturbed();
+    group.servers.resume();
+    assertThat(group.completed(started, FullBackup.Result.class).gid()).isEqualTo(4);
+    assertThat(gids()).contains(4L);
+  }
+
+  /** Rule X5: in this many passes, the log is discarded after the image has been sent. */
+  private Started backUpLosing(int times) throws Exception {
+    AtomicInteger passes = new AtomicInteger();
+    group.servers.interrupt(
+        (_, server, command) -> {
+          if (server.equals("s0") && command instanceof Command.Start)
+            group.servers.beginSession("log0", passes.incrementAndGet(), 4);
+          if (command instanceof Command.ListPoints && passes.get() <= times)
+            group.servers.loseLog("log0", Instant.EPOCH);
+        },
+        (_, _, _) -> {});
+    return group.begin(new FullBackup.Input("log0", null, null));
+  }
+
+  /** Rule X5. */
+  @Test
+  void aBackupRestartsIfItsLogIsDiscardedBeforeTheArchiveHasIt() throws Exception {
+    group.completed(backUpLosing(2), FullBackup.Result.class);
+    assertThat(group.servers.operations("s0")).hasSize(3);
+    assertThat(gids()).contains(4L);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void aBackupWhoseLogIsDiscardedEveryTimeFailsAndSaysSo() throws Exception {
+    Outcome.Failed failed = (Outcome.Failed) group.end(backUpLosing(9));
+    assertThat(failed.refusal().code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
+    assertThat(failed.refusal().next()).isEqualTo("backstay backup full log0");
+    assertThat(group.servers.operations("s0")).hasSize(3);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void aSnapshotInsideAClosedGapAdvisesAnotherSnapshot() throws Exception {
+    AtomicBoolean closed = new AtomicBoolean();
+    group.servers.interrupt(
+        (_, _, command) -> {
+          if (command instanceof Command.ListPoints && !closed.getAndSet(true))
+            group.servers.closeGap("log0");
+        },
+        (_, _, _) -> {});
+
+    Refusal refusal = group.refused(snapshot(null, null));
+    assertThat(refusal.code()).isEqualTo(RefusalCode.NEVER_RESTORABLE);
+    assertThat(refusal.next()).isEqualTo("backstay snapshot take log0");
+  }
+
+  /** Rule M2: this does not depend on the storage's answer. */
+  @Test
+  void aVolumeThatNoArchiveFollowsHasNoSnapshots() throws Exception {
+    Refusal given =
+        Refusal.of(RefusalCode.NOT_PROTECTED, "is not sent to an archive")
+            .attempted("take a snapshot of log0")
+            .next("backstay backup full log0");
+    group.servers.refuse((_, command) -> command instanceof Command.Start, given);
+    assertThat(group.refused(snapshot(null, null))).isEqualTo(given);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  /** Rule L10. */
+  @Test
+  void aPlainVolumeHasNoLogForASnapshot() throws Exception {
+    assertThat(group.refused(new Snapshot.Input("vol0", null, null, null)).code())
+        .isEqualTo(RefusalCode.NEEDS_LOG);
+    assertThat(group.servers.journal()).noneMatch(call -> call.endsWith(" Start"));
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void anApplyMakesAPointTheOldest() throws Exception {
+    assertThat(group.completed(apply(2L, null, null), Apply.Result.class))
+        .isEqualTo(new Apply.Result("log0", 2, "a0", 2, 2, 2 << 20, 1.5));
+    assertThat(gids()).containsExactly(2L, 3L);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  /** Rule M4. */
+  @Test
+  void anApplyMayNameATimeAndIsStrictAboutIt() throws Exception {
+    Instant of2 = group.servers.points("log0").get(2).time();
+    assertThat(group.refused(apply(null, of2.minusSeconds(5), null)).code())
+        .isEqualTo(RefusalCode.POINT_NOT_REACHABLE);
+    assertThat(group.completed(apply(null, of2, null), Apply.Result.class).gid()).isEqualTo(2);
+  }
+
+  @Test
+  void aMergeKeepsItsEndsAndTheSnapshotsBetweenThem() throws Exception {
+    assertThat(group.completed(merge(0, 3), Merge.Result.class))
+        .isEqualTo(new Merge.Result("log0", 0, 3, "a0", 2, 1, 2 << 20, 1 << 20, 1, 1.5));
+    assertThat(gids()).containsExactly(0L, 1L, 3L);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void anArchiveThatDoesNotBelongToTheVolumeIsRefused() throws Exception {
+    assertThat(group.refused(apply(2L, null, "a7")).code()).isEqualTo(RefusalCode.UNKNOWN_SERVER);
+    assertThat(group.refused(new Merge.Input("log0", 0L, 3L, "a7")).code())
+        .isEqualTo(RefusalCode.UNKNOWN_SERVER);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  /** Rule K2. */
+  @Test
+  void anApplyAndAMergeExcludeEachOther() throws Exception {
+    group.servers.holdStill();
+    Started first = group.begin(apply(2L, null, null));
+    group.until(() -> group.servers.operations("a0").containsValue(State.RUNNING));
+    Outcome.Failed refused = (Outcome.Failed) group.end(group.begin(merge(0, 3)));
+    assertThat(refused.refusal().code()).isEqualTo(RefusalCode.ALREADY_RUNNING);
+    assertThat(refused.holder().map(holder -> holder.workflowId()))
+        .isEqualTo(Optional.of("apply/log0"));
+    group.servers.resume();
+    group.completed(first, Apply.Result.class);
+  }
+
+  /** Rule X10: the archive refuses to delete a held point, and the run ends with this refusal. */
+  @Test
+  void aHeldPointFailsTheRun() throws Exception {
+    group.servers.refuse(
+        (server, command) -> server.equals("a0") && command instanceof Command.Start,
+        Refusal.of(RefusalCode.HELD, "gid 1 is held"));
+    assertThat(group.refused(apply(2L, null, null)).code()).isEqualTo(RefusalCode.HELD);
+    assertThat(group.refused(merge(0, 3)).code()).isEqualTo(RefusalCode.HELD);
+    assertThat(gids()).hasSize(4);
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+}

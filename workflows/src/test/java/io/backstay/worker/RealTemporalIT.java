@@ -1,0 +1,482 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.model.StuckRun;
+import io.backstay.seam.Time;
+import io.backstay.twin.Prerequisites;
+import io.backstay.wire.UnreachableException;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.NewCopies;
+import io.backstay.workflow.Recover;
+import io.backstay.workflow.VerifyRestore;
+import io.temporal.api.common.v1.WorkflowExecution;
+import io.temporal.api.history.v1.HistoryEvent;
+import io.temporal.api.workflowservice.v1.GetWorkflowExecutionHistoryRequest;
+import io.temporal.serviceclient.WorkflowServiceStubs;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests what needs a real Temporal server: its command line, resets, namespaces and outages. */
+class RealTemporalIT {
+  private static final FullBackup.Input INPUT = new FullBackup.Input("vol0", null, null);
+  private static final String RUN = "full-backup/vol0";
+  private static final byte[] KEY = {1};
+
+  @TempDir private static Path directory;
+  private static TemporalProcess temporal;
+  private static GroupAtRealTemporal shared;
+
+  @BeforeAll
+  static void start() throws Exception {
+    Path binary = Prerequisites.requireTemporal();
+    temporal = TemporalProcess.start(binary, directory);
+    shared = GroupAtRealTemporal.start(temporal, "shared");
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (shared != null) shared.close();
+    if (temporal != null) temporal.close();
+  }
+
+  private static TemporalProcess.Said temporal(String namespace, String... arguments)
+      throws Exception {
+    TemporalProcess.Said said = temporal.command(namespace, arguments);
+    assertThat(said.code()).as(said.text()).isZero();
+    return said;
+  }
+
+  /** Starts a run with the temporal command line and waits for it to finish. */
+  private static Outcome started(String type, String id, String... input) throws Exception {
+    List<String> command = new ArrayList<>(List.of("workflow", "start", "--type", type));
+    command.addAll(List.of("--task-queue", "backstay", "--workflow-id", id));
+    command.addAll(List.of(input));
+    temporal("shared", command.toArray(String[]::new));
+    return shared.await(shared.runs.find(id));
+  }
+
+  @Test
+  void theTemporalCommandLineStartsABackupAndReadsWhatItDid() throws Exception {
+    Outcome outcome = started("FullBackup", "by-hand", "--input", "{\"volume\":\"vol0\"}");
+    assertThat(((Outcome.Completed) outcome).as(FullBackup.Result.class).volume())
+        .isEqualTo("vol0");
+    assertThat(temporal("shared", "workflow", "describe", "-w", "by-hand").text())
+        .contains("BackstayVolume", "\"bytesRead\":4194304", "COMPLETED");
+    assertThat(temporal("shared", "workflow", "metadata", "-w", "by-hand").text())
+        .contains("**Plan:** send 4.0 MiB of vol0 from s0 to a0", "sending vol0 from s0 to a0");
+    assertThat(temporal("shared", "workflow", "list", "-q", "BackstayVolume='vol0'").text())
+        .contains("by-hand");
+    assertThat(temporal("shared", "workflow", "query", "-w", "by-hand", "--name", "status").text())
+        .contains("\"step\":\"done\"");
+  }
+
+  /** Rule W11. */
+  @Test
+  void onlyOneRunStartsAfterAGivenRunEvenIfItHasAlreadyFinished() throws Exception {
+    String id = "console/vol0/verify";
+    var input = new VerifyRestore.Input("vol0", null);
+    Optional<RunKey> first = shared.runs.startAfter(Optional.empty(), id, input, "ann");
+    shared.await(first.orElseThrow());
+
+    assertThat(shared.runs.startAfter(Optional.empty(), id, input, "bob")).isEmpty();
+    assertThat(shared.runs.last(id).map(RunRow::run)).isEqualTo(first);
+    shared.await(shared.runs.startAfter(first, id, input, "bob").orElseThrow());
+  }
+
+  /** Rule N10. */
+  @Test
+  void nothingStartsOnATemporalServerThatTheGroupHasLeft() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "leaving")) {
+      group.runs.leave(group.servers);
+      assertThatThrownBy(() -> group.runs.start(INPUT))
+          .isInstanceOf(RefusedException.class)
+          .hasMessageContaining("has moved to another Temporal server");
+      group.runs.arrive();
+      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+    }
+  }
+
+  /** Rule N10. */
+  @Test
+  void aCheckSaysWhatATemporalServerLacks() {
+    Path authority = Path.of("ca.crt");
+    try (GroupAtRealTemporal _ = GroupAtRealTemporal.start(temporal, "checked");
+        TemporalCheck check =
+            new TemporalCheck(temporal.access(), "checked", "checked", authority);
+        TemporalCheck other = new TemporalCheck(temporal.access(), "checked", "other", authority);
+        TemporalCheck none = new TemporalCheck(temporal.access(), "none", "none", authority)) {
+      assertThat(check.run()).hasSize(6).allMatch(TemporalCheck.Finding::isGood);
+      assertThat(other.run().get(2).found()).contains("belongs to group checked");
+      assertThat(none.run()).hasSize(3).last().matches(finding -> !finding.isGood());
+    }
+  }
+
+  /** Rule N10. */
+  @Test
+  void theOperatorsOfATemporalServerCannotReadEncryptedPayloads() throws Exception {
+    TemporalAccess access = temporal.access().with(new PayloadKey(PayloadKey.secretOf(KEY)));
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(access, "encrypted");
+        GroupAtRealTemporal without = new GroupAtRealTemporal(temporal, "encrypted")) {
+      RunKey done = group.runs.start(INPUT).run();
+      assertThat(((Outcome.Completed) group.await(done)).as(FullBackup.Result.class).volume())
+          .isEqualTo("vol0");
+      assertThat(stored("encrypted", done)).contains("binary/encrypted").doesNotContain("vol0");
+      assertThat(group.runs.describe(RUN).input().path("volume").asText()).isEqualTo("vol0");
+      assertThat(group.runs.list(Optional.of("vol0"), Runs.Which.ALL, 5)).hasSize(1);
+
+      RunKey many = group.runs.start(new ForEachVolume.Input("vol0,none", "Snapshot", null)).run();
+      assertThat(((Outcome.Failed) group.await(many)).refusal().found())
+          .contains("vol0: a plain volume has no log");
+      assertThat(stored("encrypted", many)).doesNotContain("has no log");
+
+      group.servers.protectLogged("log0", 4);
+      group.servers.loseSource("log0");
+      RunKey asking = group.runs.start(new Recover.Input("log0", "0s")).run();
+      Recoveries recoveries = new Recoveries(group.runs);
+      group.until(() -> question(recoveries).isPresent());
+      assertThatThrownBy(() ->
+              group
+                  .runs
+                  .stub(asking)
+                  .update("answer", Void.class, new Recover.Answer("another", true)))
+          .cause()
+          .hasMessageContaining("not the recovery's pending question");
+      recoveries.refuse(question(recoveries).orElseThrow());
+      assertThat(group.await(asking)).isInstanceOf(Outcome.Failed.class);
+      assertThat(stored("encrypted", asking)).doesNotContain("log0", "RestoreSource");
+
+      assertThatThrownBy(() -> without.runs.start(INPUT))
+          .isInstanceOf(RefusedException.class)
+          .hasMessageContaining("belongs to another Backstay group");
+    }
+  }
+
+  private static Optional<Recover.Question> question(Recoveries recoveries) {
+    try {
+      return recoveries.question("log0");
+    } catch (UnreachableException | RefusedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Everything that the server stores about a run, except the id and the search attributes. */
+  private static String stored(String namespace, RunKey run) {
+    WorkflowServiceStubs stubs =
+        WorkflowServiceStubs.newServiceStubs(temporal.access().stubs().build());
+    try {
+      return stubs
+          .blockingStub()
+          .getWorkflowExecutionHistory(
+              GetWorkflowExecutionHistoryRequest.newBuilder()
+                  .setNamespace(namespace)
+                  .setExecution(
+                      WorkflowExecution.newBuilder()
+                          .setWorkflowId(run.workflowId())
+                          .setRunId(run.runId()))
+                  .build())
+          .getHistory()
+          .getEventsList()
+          .stream()
+          .filter(event -> !event.hasUpsertWorkflowSearchAttributesEventAttributes())
+          .map(HistoryEvent::toString)
+          .collect(Collectors.joining())
+          .replace(run.workflowId(), "");
+    } finally {
+      stubs.shutdownNow();
+    }
+  }
+
+  /**
+   * Rule K3: the server remembers the refusal, but does not use it to answer the repeated request.
+   */
+  @Test
+  void aFailedRunThatIsResetAfterItsCauseWasRemovedCompletes() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repeated")) {
+      group.servers.holdStill();
+      Started first = group.runs.start(INPUT);
+      group.until(() -> group.servers.operations("s0").size() == 1);
+      group.servers.refuseOperations(Refusal.of(RefusalCode.SOURCE_SHORTER, "the disk is gone"));
+      assertThat(group.await(first.run())).isInstanceOf(Outcome.Failed.class);
+      group.servers.resume();
+      temporal(
+          "repeated",
+          "workflow",
+          "reset",
+          "-w",
+          RUN,
+          "--type",
+          "FirstWorkflowTask",
+          "--reason",
+          "the disk is back");
+      assertThat(group.await(group.runs.find(RUN))).isInstanceOf(Outcome.Completed.class);
+      assertThat(group.servers.points("vol0")).hasSize(3);
+    }
+  }
+
+  /** Otherwise two groups would execute each other's runs (rule F6). */
+  @Test
+  void aNamespaceBelongsToOneGroup() throws Exception {
+    try (GroupAtRealTemporal owner = GroupAtRealTemporal.start(temporal, "owned");
+        GroupAtRealTemporal other = new GroupAtRealTemporal(temporal, "owned", "g2")) {
+      other.startWorker();
+      other.until(() -> other.worker().trouble().orElse("").contains("belongs to another"));
+      assertThatThrownBy(() -> other.runs.start(INPUT))
+          .isInstanceOfSatisfying(
+              RefusedException.class,
+              e -> assertThat(e.refusal().code()).isEqualTo(RefusalCode.WRONG_GROUP));
+      assertThat(owner.await(owner.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+      assertThat(other.servers.journal()).isEmpty();
+    }
+  }
+
+  /** Temporal terminates a run whose summary exceeds its limit. */
+  @Test
+  void aRunWithManyNamesFailsWithOurOwnMessage() throws Exception {
+    String names = "none-" + "of-these-volumes-exists,".repeat(200);
+    Outcome.Failed failed =
+        (Outcome.Failed)
+            started(
+                "ForEachVolume",
+                "many",
+                "--input",
+                "{\"volumes\":\"vol0,%s\",\"run\":\"Snapshot\"}".formatted(names));
+    assertThat(failed.refusal().found()).contains("vol0: a plain volume has no log");
+  }
+
+  /** Temporal's test server loses a cancellation while a child workflow starts (rule S1). */
+  @ParameterizedTest
+  @CsvSource({"child-runs, 1", "child-starts, 0"})
+  void cancellingAMultiVolumeRunStopsItsChildren(String namespace, int operations)
+      throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, namespace)) {
+      group.servers.holdStill();
+      RunKey run = group.runs.start(new ForEachVolume.Input("vol*", "FullBackup", null)).run();
+      group.until(() -> group.servers.operations("s0").size() >= operations);
+      temporal(namespace, "workflow", "cancel", "-w", run.workflowId());
+      assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
+      assertThat(group.servers.operations("s0").values()).doesNotContain(State.RUNNING);
+      assertThat(group.servers.isSteady()).isTrue();
+      group.servers.resume();
+      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+    }
+  }
+
+  @Test
+  void aCancelledDrainEndsOnlyAfterItsChildrenHaveStopped() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "drain")) {
+      group.servers.protectLogged("log0", 4);
+      group.servers.addArchive("a1");
+      group.servers.holdStill();
+      RunKey run = group.runs.start(Scenario.DRAIN.input()).run();
+      group.until(() -> group.servers.journal().stream().anyMatch(call -> call.endsWith(" Start")));
+      temporal("drain", "workflow", "cancel", "-w", run.workflowId());
+
+      assertThat(group.await(run)).isInstanceOf(Outcome.Cancelled.class);
+      String history = temporal("drain", "workflow", "show", "-w", run.workflowId()).text();
+      assertThat(history.lines().filter(line -> line.contains("ChildWorkflowExecutionCanceled")))
+          .as(history)
+          .hasSize(2);
+      assertThat(group.servers.isSteady()).isTrue();
+    }
+  }
+
+  /** The test server does not tell a parent that its child was terminated. */
+  @Test
+  @Tag("kill")
+  void aNewCopyOnAnArchiveThatIsLostTooGivesWayToAnother() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "repair")) {
+      List.of("a1", "a2", "a3").forEach(group.servers::addArchive);
+      group.servers.protect(group.servers.recordAt("c0", "vol0").orElseThrow().withReplica("a1"));
+      group.servers.stop("a1");
+      group.servers.holdStill();
+      var all = new NewCopies.Input(null, null);
+      RunKey first = group.runs.start(all).run();
+      group.until(() ->
+          group.worker().newCopies().filter(facts -> !facts.inFlight().isEmpty()).isPresent());
+
+      group.servers.stop("a2");
+      group.time.jump(AutomaticCopies.STALLED_AFTER);
+
+      assertThat(((Outcome.Completed) group.await(first)).as(NewCopies.Result.class).failed())
+          .containsOnlyKeys("vol0");
+      group.servers.resume();
+      group.await(group.runs.start(all).run());
+      assertThat(group.servers.recordAt("c0", "vol0").orElseThrow().substitutes())
+          .containsExactly("a2", "a3");
+    }
+  }
+
+  @Test
+  @Tag("kill")
+  void aWorkerWaitsForTemporalToStart(@TempDir Path own) throws Exception {
+    try (TemporalProcess mine = TemporalProcess.start(Prerequisites.requireTemporal(), own)) {
+      mine.kill();
+      try (GroupAtRealTemporal group = new GroupAtRealTemporal(mine, "early")) {
+        group.startWorker();
+        group.until(() -> group.worker().trouble().orElse("").contains("UNAVAILABLE"));
+        mine.start();
+        group.until(() -> group.worker().trouble().isEmpty());
+        assertThat(group.await(group.runs.start(INPUT).run()))
+            .isInstanceOf(Outcome.Completed.class);
+      }
+    }
+  }
+
+  /** As on a host with forty threads on two processors; the SDK's own limit is 5 s. */
+  @Test
+  @Tag("kill")
+  void aSlowTemporalServerIsWaitedFor() throws Exception {
+    try (Runs late = Runs.connect(temporal.access(), "shared", "shared", Time.system());
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      temporal.signal("STOP");
+      Future<Started> started;
+      try {
+        started = threads.submit(() -> late.start(INPUT));
+        Thread.sleep(Duration.ofSeconds(7));
+        assertThat(started.isDone()).isFalse();
+      } finally {
+        temporal.signal("CONT");
+      }
+      assertThat(shared.await(started.get().run())).isInstanceOf(Outcome.Completed.class);
+    }
+  }
+
+  /** Rule F4. */
+  @Test
+  void theNamespaceKeepsHistoriesForThirtyDays() throws Exception {
+    assertThat(temporal("shared", "operator", "namespace", "describe", "-n", "shared").text())
+        .contains("720h0m0s");
+    temporal("short", "operator", "namespace", "create", "-n", "short", "--retention", "24h");
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "short")) {
+      assertThat(group.worker().searchable()).isTrue();
+      assertThat(temporal("short", "operator", "namespace", "describe", "-n", "short").text())
+          .contains("720h0m0s");
+    }
+  }
+
+  /** Rule F3: an unregistered search attribute would make the run hang. */
+  @Test
+  void runsWorkWithoutSearchAttributes() throws Exception {
+    temporal("full", "operator", "namespace", "create", "-n", "full");
+    for (int i = 0; i < 10; i++) { // as many keywords as fit
+      temporal(
+          "full", "operator", "search-attribute", "create", "--name", "K" + i, "--type", "Keyword");
+    }
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "full")) {
+      assertThat(group.worker().searchable()).isFalse();
+      assertThat(group.await(group.runs.start(INPUT).run())).isInstanceOf(Outcome.Completed.class);
+      assertThat(group.runs.list(Optional.of("vol0"), Runs.Which.ALL, 5)).hasSize(1);
+    }
+  }
+
+  /** Rule F3, for a refused run that a schedule started. */
+  @Test
+  void aRunIsFoundByItsVolumeWhateverItsIdAndOutcome() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "refused")) {
+      temporal(
+          "refused",
+          "workflow",
+          "start",
+          "--type",
+          "FullBackup",
+          "--task-queue",
+          "backstay",
+          "--workflow-id",
+          "nightly",
+          "--input",
+          "{\"volume\":\"nobody\"}");
+      group.until(() -> !ended(group, "nobody").isEmpty());
+      assertThat(ended(group, "nobody").getFirst().run().workflowId()).isEqualTo("nightly");
+    }
+  }
+
+  private static List<RunRow> ended(GroupAtRealTemporal group, String volume) {
+    try {
+      return group.runs.list(Optional.of(volume), Runs.Which.ALL, 10).stream()
+          .filter(row -> row.state() == RunRow.State.FAILED)
+          .toList();
+    } catch (UnreachableException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Rule F3. */
+  @Test
+  void aRunThatNobodyPollsIsFlagged() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "nobody")) {
+      temporal(
+          "nobody",
+          "workflow",
+          "start",
+          "--type",
+          "FullBackup",
+          "--task-queue",
+          "elsewhere",
+          "--workflow-id",
+          "lost",
+          "--input",
+          "{\"volume\":\"vol0\"}");
+      group.until(() -> rows(group).size() == 1);
+      assertThat(rows(group).getFirst().flags()).containsExactly(StuckRun.Cause.NOBODY_POLLS);
+      assertThat(group.runs.describe("lost").row().flags())
+          .containsExactly(StuckRun.Cause.NOBODY_POLLS);
+    }
+  }
+
+  private static List<RunRow> rows(GroupAtRealTemporal group) {
+    try {
+      return group.runs.list(Optional.empty(), Runs.Which.OPEN, 10);
+    } catch (UnreachableException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  /** Rule K4. */
+  @Test
+  void theTemporalCommandLineShowsWhatARunWaitsFor() throws Exception {
+    try (GroupAtRealTemporal group = GroupAtRealTemporal.start(temporal, "waiting")) {
+      group.servers.refuse(
+          (server, _) -> server.equals("s0"), Refusal.of(RefusalCode.NO_SPACE, "a0 is full"));
+      group.runs.start(INPUT);
+      group.until(() -> !waiting(group).isEmpty());
+      assertThat(waiting(group).getFirst().cause()).isEqualTo("a0 is full");
+      assertThat(temporal("waiting", "workflow", "describe", "-w", RUN).text())
+          .contains("CarryOut", "a0 is full");
+    }
+  }
+
+  private static List<RunDescription.Waiting> waiting(GroupAtRealTemporal group) {
+    try {
+      return group.runs.describe(RUN).waiting();
+    } catch (UnreachableException | RefusedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @Test
+  void theMetricsOfTheWorkerAreInItsRegistry() throws Exception {
+    shared.await(shared.runs.start(INPUT).run());
+    shared.until(() -> !shared.metrics.find("temporal_workflow_completed").counters().isEmpty());
+  }
+}

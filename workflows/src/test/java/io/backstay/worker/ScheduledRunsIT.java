@@ -1,0 +1,214 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.DailyWindow;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.ScheduleRecord;
+import io.backstay.model.ScheduleRecord.When;
+import io.backstay.model.VolumeKind;
+import io.backstay.twin.Prerequisites;
+import io.temporal.client.schedules.ScheduleActionResult;
+import io.temporal.client.schedules.ScheduleClient;
+import io.temporal.client.schedules.ScheduleClientOptions;
+import io.temporal.client.schedules.ScheduleInfo;
+import io.temporal.serviceclient.WorkflowServiceStubs;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Rule S2, with a real Temporal server: the test server has no schedules. */
+class ScheduledRunsIT {
+  /** This namespace exists on every Temporal server. */
+  private static final String GROUP = "default";
+
+  /** A zone without daylight saving time, which would shift the local times of the next runs. */
+  private static final ZoneId TOKYO = ZoneId.of("Asia/Tokyo");
+
+  @TempDir private Path directory;
+  private TemporalProcess temporal;
+  private GroupAtRealTemporal group;
+  private WorkflowServiceStubs stubs;
+
+  @BeforeEach
+  void begin() throws Exception {
+    Path binary = Prerequisites.requireTemporal();
+    temporal = TemporalProcess.start(binary, directory);
+    group = new GroupAtRealTemporal(temporal, GROUP);
+    stubs = WorkflowServiceStubs.newServiceStubs(temporal.access().stubs().build());
+  }
+
+  @AfterEach
+  void end() throws Exception {
+    if (stubs != null) stubs.shutdownNow();
+    if (group != null) group.close();
+    if (temporal != null) temporal.close();
+  }
+
+  private void schedule(String name, When when) throws Exception {
+    schedule(name, when, Instant.now());
+  }
+
+  private void schedule(String name, When when, Instant since) throws Exception {
+    new CatalogSchedules(group.servers)
+        .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), when, false, since));
+    group.runs.schedules(group.servers).reconcile();
+  }
+
+  private ScheduleInfo told(String name) {
+    return told(GROUP, name);
+  }
+
+  private ScheduleInfo told(String namespace, String name) {
+    return ScheduleClient.newInstance(
+            stubs, ScheduleClientOptions.newBuilder().setNamespace(namespace).build())
+        .getHandle(name)
+        .describe()
+        .getInfo();
+  }
+
+  private List<LocalTime> next(String name) {
+    return told(name).getNextActionTimes().stream()
+        .map(at -> at.atZone(TOKYO).toLocalTime().truncatedTo(ChronoUnit.MINUTES))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private static Optional<DailyWindow> window(String from, String to) {
+    return Optional.of(new DailyWindow(LocalTime.parse(from), LocalTime.parse(to), TOKYO));
+  }
+
+  private static List<LocalTime> times(String... times) {
+    return List.of(times).stream().map(LocalTime::parse).toList();
+  }
+
+  @Test
+  void runsStartOnlyInTheirWindow() throws Exception {
+    schedule("night", new When.Every(Duration.ofHours(2), window("22:00", "06:00")));
+    schedule("noon", new When.Every(Duration.ofMinutes(20), window("11:30", "12:40")));
+    assertThat(next("night")).hasSize(4).allMatch(window("22:00", "06:00").get()::contains);
+    assertThat(told("night").getNextActionTimes())
+        .as("not all schedules at the full hour")
+        .anyMatch(at -> !at.equals(at.truncatedTo(ChronoUnit.MINUTES)));
+    assertThat(next("noon")).isEqualTo(times("11:40", "12:00", "12:20"));
+  }
+
+  /** Rule C2. Temporal has never seen these schedules, as if it had lost its database. */
+  @Test
+  void anEmptyTemporalMakesUpOneRoundOfAScheduleThatMissedSome() throws Exception {
+    Instant now = Instant.now();
+    Instant due = now.minus(Duration.ofHours(2)).truncatedTo(ChronoUnit.MINUTES);
+    When daily = new When.Daily(due.atZone(TOKYO).toLocalTime(), TOKYO);
+    schedule("added", daily, now);
+    schedule("missed", daily, Instant.EPOCH);
+
+    group.until(() -> told("missed").getNumActions() > 0);
+    ScheduleActionResult round = told("missed").getRecentActions().getFirst();
+    assertThat(round.getScheduledAt().truncatedTo(ChronoUnit.MINUTES)).isEqualTo(due);
+    RunKey run = group.runs.schedules(group.servers).found("missed").get().lastRun().get();
+    group.runs.keep(run, group.servers);
+    group.runs.terminate(run, "further rounds would wait for this one");
+    assertThat(told("missed").getNumActions()).isEqualTo(1);
+    assertThat(told("added").getNumActions()).isZero();
+
+    // The catalog now knows that this round began, so the next empty Temporal does not repeat it.
+    try (GroupAtRealTemporal next = new GroupAtRealTemporal(temporal, "next")) {
+      next.runs.arrive();
+      schedule("witness", daily, Instant.EPOCH);
+      Schedules schedules = next.runs.schedules(group.servers);
+      schedules.reconcile();
+      group.until(() -> told("next", "witness").getNumActions() > 0);
+      assertThat(told("next", "missed").getNumActions()).isZero();
+    }
+  }
+
+  /** Rule C2. The round became due a moment ago, so the spread has not started it yet. */
+  @Test
+  void anEmptyTemporalMakesUpARoundThatHasJustBecomeDue() throws Exception {
+    // Rounds are due at multiples of the interval since 1970.
+    long due = Instant.now().getEpochSecond() / 2 * 2;
+    schedule("just", new When.Every(Duration.ofSeconds(due / 2)), Instant.ofEpochSecond(due - 60));
+
+    group.until(() -> told("just").getNumActions() > 0);
+    assertThat(told("just").getRecentActions().getFirst().getScheduledAt())
+        .isBetween(Instant.ofEpochSecond(due), Instant.ofEpochSecond(due + 30));
+  }
+
+  /** Rule G7. The first round never ends, because it waits for s1. */
+  @Test
+  void aWaitingVolumeDoesNotStopItsSchedule() throws Exception {
+    group.servers.protect(
+        ProtectionRecord.builder()
+            .version(1)
+            .volume("away")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(1 << 20)
+            .device("/dev/x")
+            .storage("s1")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .build());
+    group.servers.stop("s1");
+    group.startWorker();
+    group.until(() -> group.worker().trouble().isEmpty());
+    When often = new When.Every(Duration.ofSeconds(2));
+    new CatalogSchedules(group.servers)
+        .write(
+            new ScheduleRecord(
+                "often", 0, "*", "FullBackup", Map.of(), often, false, Instant.EPOCH));
+    group.runs.schedules(group.servers).reconcile();
+
+    group.until(() -> group.servers.points("vol0").size() >= 2 + 3);
+
+    assertThat(group.runs.under("full-backup/away", 10)).hasSize(1);
+  }
+
+  /** The answer also includes the run's outcome and the time of the next run. */
+  @Test
+  @Tag("kill")
+  void oneMissedRunIsCaughtUpAfterAnOutage() throws Exception {
+    group.startWorker();
+    group.until(() -> group.worker().trouble().isEmpty());
+    schedule("often", new When.Every(Duration.ofSeconds(3)));
+    group.until(this::isBetweenRuns);
+    Instant due = told("often").getNextActionTimes().getFirst();
+    temporal.kill();
+    group.until(() -> Instant.now().isAfter(due));
+    Instant back = Instant.now();
+    temporal.start();
+    group.until(() -> !madeUp(back).isEmpty());
+    assertThat(madeUp(back)).hasSize(1);
+    TemporalSchedules.Found found = group.runs.schedules(group.servers).found("often").get();
+    assertThat(found.next()).isPresent();
+    assertThat(group.await(found.lastRun().get()))
+        .isInstanceOfSatisfying(
+            Outcome.Failed.class,
+            failed -> assertThat(failed.refusal().code()).isEqualTo(RefusalCode.UNKNOWN_VOLUME));
+  }
+
+  /** Leaves enough time to stop Temporal before the next run. */
+  private boolean isBetweenRuns() {
+    ScheduleInfo told = told("often");
+    return told.getNumActions() > 0
+        && told.getNextActionTimes().getFirst().isAfter(Instant.now().plusSeconds(1));
+  }
+
+  private List<ScheduleActionResult> madeUp(Instant back) {
+    return told("often").getRecentActions().stream()
+        .filter(run -> run.getScheduledAt().isBefore(back) && run.getStartedAt().isAfter(back))
+        .toList();
+  }
+}

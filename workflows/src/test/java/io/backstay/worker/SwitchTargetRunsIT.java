@@ -1,0 +1,142 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.Standby;
+import io.backstay.model.Work;
+import io.backstay.wire.Command;
+import io.backstay.workflow.ChangeStandby;
+import io.backstay.workflow.ClearVolume;
+import io.backstay.workflow.SwitchTarget;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The ChangeStandby and SwitchTarget runs (rule R8). */
+class SwitchTargetRunsIT {
+  private final TestGroup group = TestGroup.start();
+
+  @BeforeEach
+  void protect() {
+    group.servers.protectLogged("log0", 4);
+  }
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private ProtectionRecord record(String server) {
+    return group.servers.recordAt(server, "log0").orElseThrow();
+  }
+
+  private ChangeStandby.Result add() throws Exception {
+    return group.completed(
+        new ChangeStandby.Input("log0", "s1", null, null, null), ChangeStandby.Result.class);
+  }
+
+  private static ChangeStandby.Input removal(Boolean gone) {
+    return new ChangeStandby.Input("log0", "s1", null, true, gone);
+  }
+
+  private SwitchTarget.Result change(String to, boolean accept) throws Exception {
+    return group.completed(new SwitchTarget.Input("log0", to, accept), SwitchTarget.Result.class);
+  }
+
+  @Test
+  void aStandbyIsAddedAndRemoved() throws Exception {
+    assertThat(add().target()).isEqualTo("s0");
+    assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
+    assertThat(record("c0").storages()).containsExactly("s0", "s1");
+    assertThat(add().version()).as("again").isEqualTo(record("c0").version());
+    Refusal cleared = group.refused(new ClearVolume.Input("log0"));
+    assertThat(cleared.next()).contains("backstay volume standby remove log0 --on s1");
+    assertThat(group.completed(removal(null), ChangeStandby.Result.class).removed()).isTrue();
+    assertThat(record("c0").standbys()).isEmpty();
+    assertThat(group.servers.isAt("s1", "log0")).isFalse();
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void aStandbyThatRefusesTheVolumeIsNotRecorded() throws Exception {
+    group.servers.refuse(
+        (_, command) ->
+            command instanceof Command.Start start && start.work() instanceof Work.AddVolume,
+        Refusal.of(RefusalCode.IN_USE, "the device is in use"));
+    Refusal refusal = group.refused(new ChangeStandby.Input("log0", "s1", null, null, null));
+    assertThat(refusal.code()).isEqualTo(RefusalCode.IN_USE);
+    assertThat(record("c0").standbys()).isEmpty();
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void aPermanentlyLostStandbyIsForgotten() throws Exception {
+    add();
+    group.servers.stop("s1");
+    group.completed(removal(true), ChangeStandby.Result.class);
+    assertThat(record("c0").standbys()).isEmpty();
+  }
+
+  @Test
+  void theStandbyBecomesTheTarget() throws Exception {
+    add();
+    SwitchTarget.Result result = change("s1", false);
+    assertThat(result.before()).isEqualTo("s0");
+    assertThat(record("c0").storage()).isEqualTo("s1");
+    assertThat(record("c0").standbys()).extracting(Standby::storage).containsExactly("s0");
+    assertThat(record("s1")).isEqualTo(record("c0")).isEqualTo(record("a0"));
+    assertThat(change("s1", false).gid()).as("again").isNull();
+    assertThat(change("s0", false).target()).as("and back").isEqualTo("s0");
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  @Test
+  void differingDataIsRefusedUntilTheDifferenceIsAccepted() throws Exception {
+    add();
+    group.servers.makeDifferent("s1");
+    Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
+    assertThat(refusal.message()).isEqualTo("s0 and s1 have different data");
+    assertThat(refusal.next()).contains("backstay target set log0 s1 --yes");
+    assertThat(record("c0").standbys()).noneMatch(Standby::successor);
+    assertThat(change("s1", true).target()).isEqualTo("s1");
+  }
+
+  @Test
+  void theOldTargetMayBeDownIfThatIsAccepted() throws Exception {
+    add();
+    group.servers.stop("s0");
+    Refusal refusal = group.refused(new SwitchTarget.Input("log0", "s1", null));
+    assertThat(refusal.found()).contains("s0 does not answer");
+    assertThat(change("s1", true).target()).isEqualTo("s1");
+  }
+
+  /** The standby refuses to send, because the switch to it is no longer planned. */
+  @Test
+  void aFailureRollsEverythingBack() throws Exception {
+    add();
+    group.servers.refuse(
+        (_, command) ->
+            command instanceof Command.Start start && start.work() instanceof Work.Backup,
+        Refusal.of(RefusalCode.WRONG_STATE, "no proxy is set"));
+    group.refused(new SwitchTarget.Input("log0", "s1", null));
+    assertThat(record("c0").storage()).isEqualTo("s0");
+    assertThat(record("c0").standbys()).extracting(Standby::successor).isEqualTo(List.of(false));
+    assertThat(group.servers.isSteady()).isTrue();
+  }
+
+  /** A switch that was terminated before the standby became the target. */
+  @Test
+  void dataSentByAnEarlierRunIsNotResent() throws Exception {
+    add();
+    group.servers.refuse(
+        (_, command) ->
+            command instanceof Command.Start start && start.work() instanceof Work.Backup,
+        Refusal.of(RefusalCode.LOG_UNBROKEN, "the archive is not missing any part of the log"));
+    assertThat(change("s1", false).gid()).isNull();
+    assertThat(record("c0").storage()).isEqualTo("s1");
+  }
+}
