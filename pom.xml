@@ -644,21 +644,6 @@
       </properties>
     </profile>
     <profile>
-      <!-- -Dgroups=vm runs the tests with that tag. -->
-      <id>selected-tags</id>
-      <activation>
-        <property>
-          <name>groups</name>
-        </property>
-      </activation>
-      <modules>
-        <module>system-tests</module>
-      </modules>
-      <properties>
-        <backstay.test.tags>${groups}</backstay.test.tags>
-      </properties>
-    </profile>
-    <profile>
       <!-- -Dit.test=NAME runs only that class, whatever its tags. -->
       <id>selected-tests</id>
       <activation>
@@ -672,6 +657,21 @@
       <properties>
         <backstay.test.tags>any() | none()</backstay.test.tags>
         <backstay.test.skipUnit>true</backstay.test.skipUnit>
+      </properties>
+    </profile>
+    <profile>
+      <!-- -Dgroups=vm runs the tests with that tag. It also narrows -Dit.test, because the later profile wins. -->
+      <id>selected-tags</id>
+      <activation>
+        <property>
+          <name>groups</name>
+        </property>
+      </activation>
+      <modules>
+        <module>system-tests</module>
+      </modules>
+      <properties>
+        <backstay.test.tags>${groups}</backstay.test.tags>
       </properties>
     </profile>
     <profile>

@@ -10,7 +10,10 @@ free_mib_min=1024
 
 run_build() {
   case $* in
-    "") build_if_outdated ;;
+    "")
+      if built && ! stale && [[ -w $app_root ]]; then train_all "$(readlink -f -- "$app_root/current")"; fi
+      build_if_outdated
+      ;;
     "--publish-only "*) publish "$2" ;; # Maven calls this before the integration tests, with its start time
     *) die 2 "usage: ./backstay build" ;;
   esac

@@ -39,6 +39,7 @@ run_package() {
   # Caches for a quick start fit only the Java that made them.
   java_home=$lib/java
   train_all "$lib/.app/$id"
+  [[ -z $(find "$lib/.app/$id" -maxdepth 1 -name '*.aot' -empty) ]] || die 1 "no package was built, because a training run failed"
   rm -f "$lib/.app/$id"/*.lock
 
   "$lib/backstay" manual --to "$stage/usr/share/man/man1" >/dev/null

@@ -17,6 +17,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
 
@@ -104,8 +105,9 @@ final class Demo {
   /** Creates {@code disk}, and chooses how to store files in it. */
   private DemoFiles prepareDisk(Optional<DiskImage> source, DiskImage disk)
       throws IOException, InterruptedException {
-    ExtFiles ext =
-        new ExtFiles(tools, place.directory(), "demo-" + shell.time().now().getEpochSecond());
+    // This directory is unpacked on the host, so an image must not be able to predict its name.
+    String directory = "demo-" + HexFormat.of().toHexDigits(shell.time().random().nextLong());
+    ExtFiles ext = new ExtFiles(tools, place.directory(), directory);
     boolean hasPrograms = tools.missing(ExtFiles.PROGRAMS).isEmpty();
     if (source.isPresent()) {
       narration.step("copying %s; the original is only read".formatted(source.get().path()));

@@ -37,7 +37,7 @@ sealed interface DemoFiles permits ExtFiles, ZipFiles {
 
   void write(DiskImage image, Map<String, byte[]> files) throws IOException, InterruptedException;
 
-  /** Deletes all files that {@link #write} stored; these are their names. */
+  /** Deletes the files. {@code names} must list every file that {@link #write} stored. */
   void delete(DiskImage image, Set<String> names) throws IOException, InterruptedException;
 
   /** The contents by file name. */

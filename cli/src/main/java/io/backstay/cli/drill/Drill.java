@@ -159,6 +159,6 @@ record Drill(ScratchGroup group, long sizeBytes, Consumer<String> say) {
     say.accept("%s: killing %s, removing %s".formatted(kind.word(), kind.server, kind.files));
     Path files = group.directory().resolve(kind.files);
     DrillKind.lose(files, group.directory().resolveSibling("lost"));
-    group.kill(kind.server);
+    group.killIfRunning(kind.server);
   }
 }

@@ -164,10 +164,14 @@ public class ScratchGroup {
   public Path loseServer(String server) throws IOException, InterruptedException {
     Path lost =
         Files.move(layout.serverDirectory(server), directory().resolveSibling("lost-" + server));
-    // The server may already have noticed the loss and exited.
+    killIfRunning(server);
+    return lost;
+  }
+
+  /** Like {@link #kill}, for a server that may have exited because its files were removed. */
+  public void killIfRunning(String server) throws InterruptedException {
     Optional<ProcessIdentity> process = process(server);
     if (process.isPresent()) kill(server, process.get());
-    return lost;
   }
 
   /**

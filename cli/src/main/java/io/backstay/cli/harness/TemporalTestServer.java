@@ -31,7 +31,6 @@ public final class TemporalTestServer implements Closeable {
   /** Creates the files of a new group that uses a test server, and starts only that server. */
   public static TemporalTestServer createGroup(Layout layout, GroupOptions options, Time time)
       throws IOException, RefusedException {
-    layout.make();
     try (Setup setup = new Setup(layout, time)) {
       return setup.makeAround(options, TemporalTestServer::start);
     }

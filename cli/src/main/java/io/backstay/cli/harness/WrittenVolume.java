@@ -11,7 +11,6 @@ import java.io.InputStream;
 import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -20,8 +19,6 @@ import java.util.random.RandomGenerator;
 
 /** A logged volume of a {@link ScratchGroup}, and a client that writes to it continuously. */
 public class WrittenVolume implements AutoCloseable {
-  private static final Duration COPIED_WITHIN = Duration.ofMinutes(2);
-
   private final ScratchGroup group;
   private final String name;
   private final VolumeWriter writer;
@@ -88,14 +85,10 @@ public class WrittenVolume implements AutoCloseable {
   }
 
   public void awaitPoint(String archive, long gid) throws InterruptedException, RefusedException {
-    long until = group.time().nanos() + COPIED_WITHIN.toNanos();
-    while (true) {
-      Answer points = group.ask("point", "list", name, "--archive", archive);
-      for (JsonNode point : points.json()) if (point.path("gid").asLong() == gid) return;
-      if (group.time().nanos() > until)
-        throw differs("gid %d is missing on %s".formatted(gid, archive), points.toString());
-      group.time().sleep(ScratchGroup.ASK_EVERY);
-    }
+    group.await(
+        "gid %d of %s to reach %s".formatted(gid, name, archive),
+        () -> group.ask("point", "list", name, "--archive", archive),
+        points -> points.json().valueStream().anyMatch(point -> point.path("gid").asLong() == gid));
   }
 
   /** Restores a point and compares every byte. The client must not have written since. */
