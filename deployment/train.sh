@@ -22,7 +22,7 @@ train() {
     rm -f "$cache".[0-9]* # of trainings that were killed; the lock is ours
     # Method profiles are not recorded: with them, each server would spend seconds compiling before it answers.
     timeout --foreground -k 20 180 "$java_home/bin/java" "${java_flags[@]}" "${cli_flags[@]}" \
-      -XX:+UnlockDiagnosticVMOptions -XX:-AOTRecordTraining -XX:AOTCacheOutput="$fresh" \
+      -XX:-AOTRecordTraining -XX:AOTCacheOutput="$fresh" \
       -Dbackstay.training="$2" -jar "$1/backstay.jar" --help >/dev/null 2>&1 </dev/null 8>&- 9>&- &&
       [[ -s $fresh ]] && mv "$fresh" "$cache" && exit
     code=$?
