@@ -8,6 +8,7 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
   restore      beside a download through the gateway, nbdkit and nbdcopy, dd, qemu-img
   nbd          a logged volume beside nbdkit and qemu-nbd, with fio
+  attach       an attached volume beside nbdkit, with fio, and beside a plain disk, with pgbench; needs root
   files        single files from XFS on LVM, beside guestfish
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
@@ -413,6 +414,11 @@ run_bench() {
   trap '[[ -z $writer ]] || kill $writer 2>/dev/null || true; bs down --yes >/dev/null 2>&1; rm -rf "$work"/{group,disks,copy,source,peer,restic,rsync,peer.sock,log,rounds}' EXIT
   case $what in
     full-backup | hash-backup | restore | files | nbd | continuous | many | thin | endurance) "${what/-/_}" ;;
+    attach)
+      # shellcheck source=deployment/bench-attach.sh
+      source "$root/deployment/bench-attach.sh"
+      attach
+      ;;
     console)
       # shellcheck source=deployment/bench-console.sh
       source "$root/deployment/bench-console.sh"

@@ -56,9 +56,9 @@ Maintainer: The Backstay authors <backstay@localhost>
 Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$stage" | cut -f1)
-Depends: bash, libc6, libisal2, passwd, util-linux
-Recommends: 7zip, e2fsprogs, fuse3, guestfish, libguestfs-xfs, nbdfuse, nbdkit, smartmontools
-Suggests: nbd-client
+Depends: bash, libc6, libisal2, mount, passwd, util-linux
+Recommends: 7zip, e2fsprogs, fuse3, guestfish, kmod, libguestfs-xfs, nbdfuse, nbdkit, smartmontools
+Suggests: qemu-system-common
 Description: continuous backup and disaster recovery of block volumes
  Brings its own Java and its own Temporal server. To start: backstay up
 EOF

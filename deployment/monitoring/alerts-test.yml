@@ -102,6 +102,7 @@ tests:
       - {series: 'backstay_scrub_age_seconds{group="g",server="a0",volume="db"}', values: 1300000x90}
       - {series: 'backstay_scrub_damaged{group="g",server="a0",volume="db"}', values: 1x90}
       - {series: 'backstay_repair_volumes{group="g",state="no-target"}', values: 2x90}
+      - {series: 'backstay_device_ready{group="g",volume="db"}', values: 0x90}
       - {series: 'backstay_log_given_up{group="g",volume="db"}', values: 1x90}
       - {series: 'backstay_log_time_to_full_seconds{group="g",volume="db"}', values: 600x90}
       - {series: 'backstay_wlog_lag_seconds{group="g",volume="db"}', values: 0+60x90}
@@ -129,6 +130,7 @@ tests:
           - {labels: '{alertname="BackstayScrubOverdue"}', value: 1}
           - {labels: '{alertname="BackstayDataDamaged"}', value: 1}
           - {labels: '{alertname="BackstayNewCopiesWait"}', value: 1}
+          - {labels: '{alertname="BackstayDeviceNotReady"}', value: 1}
           - {labels: '{alertname="BackstayLogDiscarded"}', value: 1}
           - {labels: '{alertname="BackstayLogFillingUp"}', value: 1}
           - {labels: '{alertname="BackstayLogNotAccepted"}', value: 1}

@@ -94,6 +94,14 @@ groups:
           summary: 'An archive is down, and {{ $value }} volumes get no new copy ({{ $labels.state }})'
           description: 'Run: backstay repair status'
 
+      - alert: BackstayDeviceNotReady
+        expr: backstay_device_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The device of {{ $labels.volume }} is missing, unmounted or stalled'
+          description: 'Run: backstay doctor'
+
       - alert: BackstayLogDiscarded
         expr: backstay_log_given_up == 1
         for: 10m

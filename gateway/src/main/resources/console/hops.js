@@ -65,7 +65,15 @@ function storage(volume) {
   const detail = log
     ? joined([`Log ${Math.round((100 * log.usedBytes) / log.capacityBytes)}% full`, unsent])
     : device.replace(/^\/vm:.*\/(.*)/, '$1 of the virtual machine');
-  return hop(volume.storage, 'storage', storageState(volume), detail, out?.trouble);
+  const details = joined([detail, ...usage(volume)]);
+  return hop(volume.storage, 'storage', storageState(volume), details, out?.trouble);
+}
+
+function usage({ attachment, clients }) {
+  return [
+    attachment?.device && `${attachment.path}, ${attachment.users.join(', ') || 'not in use'}`,
+    clients.length > 0 && `NBD: ${clients.join(', ')}`,
+  ];
 }
 
 function storageState(volume) {

@@ -239,6 +239,7 @@ public final class MemoryServers implements Servers {
         firstGid,
         lsid,
         List.of(),
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -31,6 +31,9 @@ final class MonitoringFiles {
   private static final String LATE =
       "backstay_schedule_late_seconds{group=\"\",schedule=\"\",volume=\"\"} 1";
 
+  /** Exists only for an attached volume. {@code AttachIT} checks its name and labels. */
+  private static final String ATTACHED = "backstay_device_ready{volume=\"\"} 1\n";
+
   private static final Pattern METRIC = Pattern.compile("\\b((?:backstay|process|jvm)_\\w+)");
   private static final Pattern MATCHER = Pattern.compile("(\\w+)(?:=~?|!~|!=)\"");
 
@@ -47,7 +50,7 @@ final class MonitoringFiles {
   static void assertExposedBy(String scraped) throws IOException {
     Map<String, Set<String>> exposed = new HashMap<>();
     for (String line :
-        (scraped + ofPool() + LATE).lines().filter(one -> !one.startsWith("#")).toList())
+        (scraped + ofPool() + ATTACHED + LATE).lines().filter(one -> !one.startsWith("#")).toList())
       exposed
           .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
           .addAll(find(MATCHER, line).toList());

@@ -144,7 +144,8 @@ class ServingCommandsIT {
     }
     Files.writeString(file, config.put("nbdListen", "0.0.0.0:" + port).toString());
     group.up(); // This adds the host name to the storage's certificate.
-    group.kill("s0");
+    group.killAndAwaitNext("s0");
+    group.up();
   }
 
   private static int nbdinfo(String uri) {
@@ -161,7 +162,7 @@ class ServingCommandsIT {
 
   private RawClient connect(String volume) throws IOException {
     String uri = volume(volume).path("nbdUri").asText();
-    return RawClient.using(volume, NbdClient.address(uri));
+    return RawClient.using(NbdClient.exportName(uri), NbdClient.address(uri));
   }
 
   /** A line of the metrics, as Prometheus reads them. */

@@ -26,19 +26,19 @@ class RulesIT {
 
   /** Groups: everything before the tests column, the rule, the code. */
   private static final Pattern ROW =
-      Pattern.compile("(?m)^(\\| ([A-Z]\\d+[a-z]?) \\|[^|\\n]*\\|([^|\\n]*)\\|)[^|\\n]*\\|$");
+      Pattern.compile("(?m)^(\\| ([A-Z]{1,2}\\d+[a-z]?) \\|[^|\\n]*\\|([^|\\n]*)\\|)[^|\\n]*\\|$");
 
   private static final Pattern NAME = Pattern.compile("`(\\w+)`");
 
   /** "rule K3", "rules L10, K5", "Rules K1 and K2", "rules L1 to L9". */
   private static final Pattern CITATION =
       Pattern.compile(
-          "\\b[Rr]ules? ([A-Z]\\d+[a-z]?(?:(?:,| and| to|, and| or) [A-Z]\\d+[a-z]?)*)");
+          "\\b[Rr]ules? ([A-Z]{1,2}\\d+[a-z]?(?:(?:,| and| to|, and| or) [A-Z]{1,2}\\d+[a-z]?)*)");
 
   /** The form in names of tests: "aLowerEpochChangesNothingRuleK2". */
-  private static final Pattern CITATION_IN_NAME = Pattern.compile("Rule([A-Z]\\d+)");
+  private static final Pattern CITATION_IN_NAME = Pattern.compile("Rule([A-Z]{1,2}\\d+)");
 
-  private static final Pattern NUMBER = Pattern.compile("[A-Z]\\d+[a-z]?");
+  private static final Pattern NUMBER = Pattern.compile("[A-Z]{1,2}\\d+[a-z]?");
 
   @Test
   void everyRuleThatTheSourcesCiteHasOneRow() throws IOException {

@@ -84,6 +84,10 @@ final class Linux {
   private static final int FLOCK_LENGTH_AT = 16;
 
   private static final int RWF_NOWAIT = 8;
+  private static final int MSG_NOSIGNAL = 0x4000;
+
+  /** The two shorts of a struct pollfd, as one little-endian int. */
+  private static final int POLLIN = 1;
 
   private static final int AT_FDCWD = -100;
 
@@ -199,6 +203,22 @@ final class Linux {
     static native int munmap(long address, long lengthBytes) throws LastErrorException;
 
     static native int madvise(long address, long lengthBytes, int advice) throws LastErrorException;
+
+    static native int socket(int family, int type, int protocol) throws LastErrorException;
+
+    static native int connect(int fd, byte[] address, int lengthBytes) throws LastErrorException;
+
+    static native long send(int fd, byte[] from, long lengthBytes, int flags)
+        throws LastErrorException;
+
+    static native long recv(int fd, byte[] into, long lengthBytes, int flags)
+        throws LastErrorException;
+
+    static native int poll(int[] descriptors, long count, int timeoutMillis)
+        throws LastErrorException;
+
+    static native int prctl(int option, long second, long third, long fourth, long fifth)
+        throws LastErrorException;
 
     static native String strerror(int errno);
   }
@@ -414,6 +434,31 @@ final class Linux {
 
   static int ioctlNumber(int fd, long request, long number) {
     return (int) call(() -> C.ioctl(fd, request, number));
+  }
+
+  static int socket(int family, int type, int protocol) {
+    return (int) call(() -> C.socket(family, type | O_CLOEXEC, protocol));
+  }
+
+  static int connect(int fd, byte[] address) {
+    return (int) call(() -> C.connect(fd, address, address.length));
+  }
+
+  static int send(int fd, byte[] from) {
+    return (int) call(() -> C.send(fd, from, from.length, MSG_NOSIGNAL));
+  }
+
+  static int recv(int fd, byte[] into) {
+    return (int) call(() -> C.recv(fd, into, into.length, 0));
+  }
+
+  /** Returns 1 as soon as a read would not block, or 0 after the timeout. */
+  static int awaitReadable(int fd, int timeoutMillis) {
+    return (int) call(() -> C.poll(new int[] {fd, POLLIN}, 1, timeoutMillis));
+  }
+
+  static int prctl(int option, long argument) {
+    return (int) call(() -> C.prctl(option, argument, 0, 0, 0));
   }
 
   /** The C library's text for an errno, as in the JDK's own IOExceptions. */

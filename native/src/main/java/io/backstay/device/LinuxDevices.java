@@ -27,8 +27,7 @@ import java.util.Optional;
  *
  * <p>{@link #freeze} makes a reflink clone if the file system supports this (xfs, btrfs, bcachefs).
  * The clone is an unnamed file in the source's directory, so nothing is left behind after a crash.
- * This needs write permission for the directory. LVM snapshots are not used: a block device is
- * never frozen, and only {@link #changeStamp} can prove that it did not change.
+ * This needs write permission for the directory. This class never freezes a block device.
  */
 public final class LinuxDevices implements Devices {
   private final LinuxChangeStamps stamps;

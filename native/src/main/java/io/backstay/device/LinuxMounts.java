@@ -52,6 +52,9 @@ public final class LinuxMounts implements Mounts {
     Path point = Path.of(mount.point());
     if (!Files.isDirectory(point) || !Files.isWritable(point))
       throw new UnusablePathException(path + " is not a writable directory");
+    if (LinuxStacks.of(point).isOnAttachedVolume())
+      throw new UnusablePathException(
+          path + " is on an attached volume, which cannot hold backups");
     for (Path entry : LinuxStacks.list(point))
       if (!entry.endsWith("lost+found") && !isEmptyPoolDirectory(entry))
         throw new UnusablePathException(

@@ -71,6 +71,7 @@ final class LinuxStacks {
     Path sys = DEVICES.resolve(device);
     if (!Files.exists(sys)) return;
     Path real = sys.toRealPath();
+    if (isAttachedVolume(real)) bytes.add(DeviceStack.ATTACHED);
     if (Files.exists(real.resolve("partition")))
       addDevice(bytes, around, text(real.resolveSibling("dev")), layer + 1);
     for (Path slave : list(real.resolve("slaves")))
@@ -95,10 +96,17 @@ final class LinuxStacks {
     return disks;
   }
 
-  /** A loop device's backing file. Empty if the device is not attached or the file has no name. */
+  private static boolean isAttachedVolume(Path sys) {
+    return new KernelDisk(sys.getFileName().toString()).backend().isPresent();
+  }
+
+  /**
+   * A loop device's backing file. Empty if the device is not configured, if the file has no name,
+   * or if it belongs to an attached volume, where even a stat could block.
+   */
   static Optional<Path> backingFile(Path sys) throws IOException {
     Path file = sys.resolve("loop/backing_file");
-    if (!Files.isReadable(file)) return Optional.empty();
+    if (!Files.isReadable(file) || isAttachedVolume(sys)) return Optional.empty();
     return Optional.of(Path.of(text(file))).filter(Files::exists);
   }
 
@@ -165,7 +173,7 @@ final class LinuxStacks {
   }
 
   /** The device-mapper name if there is one, such as "vg0-data" instead of "dm-3". */
-  private static String name(Path sys) throws IOException {
+  static String name(Path sys) throws IOException {
     Path mapped = sys.resolve("dm/name");
     return Files.isReadable(mapped) ? text(mapped) : sys.getFileName().toString();
   }

@@ -12,6 +12,9 @@ import java.util.Optional;
  * @param subject the subject of the client's certificate; empty without TLS
  */
 record Client(String name, boolean near, Optional<Subject> subject) {
+  /** The block device through which this host uses a volume. */
+  static final Client ATTACHED_DEVICE = new Client("the attached device", true, Optional.empty());
+
   Client with(Subject authenticated) {
     String who = authenticated.peer().name() + " at " + name;
     return new Client(who, near, Optional.of(authenticated));

@@ -11,5 +11,11 @@ public final class Errno {
   public static final int ENOSPC = 28;
   public static final int EOVERFLOW = 75;
   public static final int ENOTSUP = 95;
+
+  /**
+   * The export cannot execute the request now, but may later. This is never sent, because clients
+   * would pass it on to applications as an I/O error. The server closes the connection instead, and
+   * a client that reconnects sends the request again (rule AT4).
+   */
   public static final int ESHUTDOWN = 108;
 }

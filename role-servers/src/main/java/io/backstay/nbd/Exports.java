@@ -27,10 +27,13 @@ final class Exports {
     return all().stream().filter(served -> shown.test(served.export())).toList();
   }
 
-  /** If the server has exactly one export, an empty name selects it. */
+  /** Ignores any content id. If the server has exactly one export, an empty name selects it. */
   Optional<ServedExport> find(String name, Predicate<Export> shown) {
     if (!name.isEmpty()) {
-      return Optional.ofNullable(byName.get(name)).filter(found -> shown.test(found.export()));
+      return Optional.ofNullable(byName.get(ContentId.volumeOf(name)))
+          .filter(found -> found.contentId().isPresent())
+          .or(() -> Optional.ofNullable(byName.get(name)))
+          .filter(found -> shown.test(found.export()));
     }
     List<ServedExport> seen = list(shown);
     return seen.size() == 1 ? Optional.of(seen.getFirst()) : Optional.empty();

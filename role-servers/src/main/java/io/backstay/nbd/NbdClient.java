@@ -1,20 +1,15 @@
 package io.backstay.nbd;
 
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.net.URI;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 
 /**
  * A simple NBD client that sends bursts of requests. It asks for structured replies, as real
  * clients do. It generates writes for demos and drills, and trains the AOT cache of a new build.
  */
 public final class NbdClient implements AutoCloseable {
-  /** Number of bytes in the reply for the export's size and flags. */
-  private static final int EXPORT_BYTES = 10;
-
   private final NbdSocket socket;
   private long cookie;
 
@@ -27,11 +22,16 @@ public final class NbdClient implements AutoCloseable {
     return UnixDomainSocketAddress.of(URI.create(nbdUri).getQuery().substring("socket=".length()));
   }
 
-  /** Connects to a volume at this socket. Returns when requests can be sent. */
-  public static NbdClient connect(SocketAddress address, String export) throws IOException {
-    NbdClient client = new NbdClient(NbdSocket.connect(address));
+  /** Extracts the export name from such a URI. */
+  public static String exportName(String nbdUri) {
+    return URI.create(nbdUri).getPath().substring(1);
+  }
+
+  /** Connects to the volume at such a URI. Returns when requests can be sent. */
+  public static NbdClient connect(String nbdUri) throws IOException {
+    NbdClient client = new NbdClient(NbdSocket.connect(address(nbdUri)));
     try {
-      client.negotiate(export.getBytes(StandardCharsets.UTF_8));
+      client.negotiate(exportName(nbdUri));
       return client;
     } catch (IOException e) {
       client.close();
@@ -39,13 +39,12 @@ public final class NbdClient implements AutoCloseable {
     }
   }
 
-  private void negotiate(byte[] export) throws IOException {
+  private void negotiate(String export) throws IOException {
     socket.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
     socket.send(NbdSocket.option(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]));
     ByteBuffer reply = socket.receive(NbdProtocol.OPTION_REPLY_BYTES);
     if (reply.getInt(12) != NbdProtocol.REP_ACK) throw new IOException("no structured replies");
-    socket.send(NbdSocket.option(NbdProtocol.OPT_EXPORT_NAME, export));
-    socket.receive(EXPORT_BYTES);
+    NegotiatedExport.open(socket, export);
   }
 
   /** Writes the same data to several offsets. All writes are acknowledged when this returns. */

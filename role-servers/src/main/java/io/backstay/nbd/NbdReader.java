@@ -10,8 +10,6 @@ import java.util.List;
 /** Reads an export's data and its status in one metadata context, one request at a time. */
 final class NbdReader implements AutoCloseable {
 
-  private static final int EXPORT_BYTES = 10;
-
   /** Maximum number of extents in the reply to one status request. Servers send far fewer. */
   private static final int EXTENTS_MAX = 1 << 20;
 
@@ -46,9 +44,7 @@ final class NbdReader implements AutoCloseable {
       if (hasContext) answer = reply(socket);
       if (answer != NbdProtocol.REP_ACK)
         throw new IOException("there is no export '%s'".formatted(export));
-      socket.send(
-          NbdSocket.option(NbdProtocol.OPT_EXPORT_NAME, export.getBytes(StandardCharsets.UTF_8)));
-      return new NbdReader(socket, hasContext, socket.receive(EXPORT_BYTES).getLong());
+      return new NbdReader(socket, hasContext, NegotiatedExport.open(socket, export).sizeBytes());
     } catch (IOException e) {
       socket.close();
       throw e;

@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
@@ -150,9 +151,14 @@ public final class NbdServer implements AutoCloseable {
 
   /** Starts serving the export under its name. */
   public void add(Export export, WriteCache writeCache) {
+    add(export, Optional.empty(), writeCache);
+  }
+
+  /** With a content id, clients that ask for other content are refused. */
+  void add(Export export, Optional<ContentId> contentId, WriteCache writeCache) {
     int loop = Math.floorMod(nextLoop.getAndIncrement(), loops.size());
     ExportMeters meters = new ExportMeters(export.name(), registry, time);
-    exports.add(new ServedExport(export, writeCache, loops.get(loop), meters));
+    exports.add(new ServedExport(export, contentId, writeCache, loops.get(loop), meters));
   }
 
   /**
@@ -166,9 +172,17 @@ public final class NbdServer implements AutoCloseable {
     removed.get().meters().unregister();
   }
 
-  /** Human-readable descriptions of the export's connected clients. */
+  /** Human-readable descriptions of the export's clients, except for its attached device. */
   public List<String> clients(String export) {
-    return exports.find(export, name -> true).map(ServedExport::clients).orElse(List.of());
+    return find(export).stream()
+        .flatMap(served -> served.clients().stream())
+        .filter(client -> !client.equals(Client.ATTACHED_DEVICE))
+        .map(Client::name)
+        .toList();
+  }
+
+  Optional<ServedExport> find(String export) {
+    return exports.find(export, _ -> true);
   }
 
   // ---- listeners
@@ -179,9 +193,19 @@ public final class NbdServer implements AutoCloseable {
    * @throws BindException if another server uses the path, or if the path is not a socket
    */
   public NbdListener listenUnix(Path path, String export) throws IOException {
-    ListenerSettings entrance =
-        new ListenerSettings(path.toString(), exports, export::equals, tls, false);
-    ServerBootstrap server = server(entrance).channel(EpollServerDomainSocketChannel.class);
+    return listenUnix(path, export::equals, socket -> client(socket, path.toString()));
+  }
+
+  /** Listens on a Unix socket on which attached devices can open all exports. */
+  NbdListener listenForDevices(Path path) throws IOException {
+    return listenUnix(path, _ -> true, _ -> Client.ATTACHED_DEVICE);
+  }
+
+  private NbdListener listenUnix(
+      Path path, Predicate<String> shown, Function<Channel, Client> identify) throws IOException {
+    ListenerSettings entrance = new ListenerSettings(path.toString(), exports, shown, tls, false);
+    ServerBootstrap server =
+        server(entrance, identify).channel(EpollServerDomainSocketChannel.class);
     List<Channel> bound = new ArrayList<>(1);
     UnixSocketFile file =
         UnixSocketFile.create(
@@ -225,7 +249,9 @@ public final class NbdServer implements AutoCloseable {
               .formatted(address));
     }
     ServerBootstrap server =
-        server(new ListenerSettings(address, exports, shown, tls, tls.isPresent()))
+        server(
+                new ListenerSettings(address, exports, shown, tls, tls.isPresent()),
+                socket -> client(socket, address))
             .channel(EpollServerSocketChannel.class)
             .option(ChannelOption.SO_REUSEADDR, true)
             .childOption(ChannelOption.TCP_NODELAY, true);
@@ -245,7 +271,7 @@ public final class NbdServer implements AutoCloseable {
     return listener;
   }
 
-  private ServerBootstrap server(ListenerSettings entrance) {
+  private ServerBootstrap server(ListenerSettings entrance, Function<Channel, Client> identify) {
     return new ServerBootstrap()
         .group(group)
         .option(ChannelOption.SO_BACKLOG, BACKLOG)
@@ -253,7 +279,7 @@ public final class NbdServer implements AutoCloseable {
         .childOption(
             ChannelOption.WRITE_BUFFER_WATER_MARK,
             new WriteBufferWaterMark(limits.unsentBytes() / 2, limits.unsentBytes()))
-        .childHandler(new Accepted(entrance));
+        .childHandler(new Accepted(entrance, identify));
   }
 
   private Channel bound(ServerBootstrap server, SocketAddress at, Object shown)
@@ -277,14 +303,16 @@ public final class NbdServer implements AutoCloseable {
 
   private final class Accepted extends ChannelInitializer<Channel> {
     private final ListenerSettings entrance;
+    private final Function<Channel, Client> identify;
 
-    Accepted(ListenerSettings entrance) {
+    Accepted(ListenerSettings entrance, Function<Channel, Client> identify) {
+      this.identify = identify;
       this.entrance = entrance;
     }
 
     @Override
     protected void initChannel(Channel socket) {
-      Client client = client(socket, entrance);
+      Client client = identify.apply(socket);
       sockets.add(socket);
       socket.closeFuture().addListener(gone -> sockets.remove(socket));
       SocketReads reads = new SocketReads();
@@ -296,12 +324,12 @@ public final class NbdServer implements AutoCloseable {
     }
   }
 
-  private Client client(Channel socket, ListenerSettings entrance) {
+  private Client client(Channel socket, String address) {
     SocketAddress remote = socket.remoteAddress();
     String name =
         remote instanceof InetSocketAddress
             ? HostPort.text(remote)
-            : program(socket).orElse("a client at " + entrance.address());
+            : program(socket).orElse("a client at " + address);
     return new Client(name, near.test(remote), Optional.empty());
   }
 

@@ -4,15 +4,16 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
+import java.nio.channels.ByteChannel;
 import java.nio.channels.SocketChannel;
 
 /** The client side of an NBD connection. Sends whole messages and reads a given number of bytes. */
 final class NbdSocket implements AutoCloseable {
   private static final int GREETING_BYTES = 18;
 
-  private final SocketChannel socket;
+  private final ByteChannel socket;
 
-  private NbdSocket(SocketChannel socket) {
+  NbdSocket(ByteChannel socket) {
     this.socket = socket;
   }
 

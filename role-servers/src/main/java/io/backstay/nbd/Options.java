@@ -66,7 +66,7 @@ final class Options {
     }
     for (ServedExport served : entrance.exports().list(entrance.shownTo(client))) {
       Export export = served.export();
-      byte[] name = export.name().getBytes(StandardCharsets.UTF_8);
+      byte[] name = served.exportName().getBytes(StandardCharsets.UTF_8);
       byte[] text = export.description().getBytes(StandardCharsets.UTF_8);
       reply(
           out,
@@ -96,7 +96,14 @@ final class Options {
    */
   Optional<ServedExport> find(ByteBuf out, int option, Client client, String name) {
     Optional<ServedExport> found = entrance.exports().find(name, entrance.shownTo(client));
-    if (found.isPresent()) return found;
+    if (found.isPresent()) {
+      String volume = found.get().export().name();
+      Optional<String> outdated = found.get().contentId().flatMap(id -> id.refusal(volume, name));
+      if (outdated.isEmpty()) return found;
+      refuse(out, option, NbdProtocol.REP_ERR_UNKNOWN, outdated.get());
+      LOG.warn("NBD: {} was refused: {}", client.name(), outdated.get());
+      return Optional.empty();
+    }
     String reason =
         name.isEmpty()
             ? "specify an export name; use LIST to see the exports"
@@ -131,7 +138,7 @@ final class Options {
     reply(out, option, NbdProtocol.REP_INFO, 12);
     out.writeShort(NbdProtocol.INFO_EXPORT).writeLong(export.sizeBytes());
     out.writeShort(served.flagsFor(client, structured));
-    tell(out, option, NbdProtocol.INFO_NAME, export.name());
+    tell(out, option, NbdProtocol.INFO_NAME, served.exportName());
     tell(out, option, NbdProtocol.INFO_DESCRIPTION, export.description());
     reply(out, option, NbdProtocol.REP_INFO, 14);
     out.writeShort(NbdProtocol.INFO_BLOCK_SIZE).writeInt(export.blockBytesMin());

@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -25,6 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 final class ServedExport {
   private final Export export;
+  private final Optional<ContentId> contentId;
   private final WriteCache writeCache;
   private final Loop loop;
   private final ExportMeters meters;
@@ -33,8 +35,8 @@ final class ServedExport {
   /** Oldest first. */
   private final List<Transmission> connections = new ArrayList<>();
 
-  /** The names of the clients, for other threads. */
-  private volatile List<String> clients = List.of();
+  /** A copy of the connections' clients, for other threads. */
+  private volatile List<Client> clients = List.of();
 
   private final ArrayDeque<Newcomer> newcomers = new ArrayDeque<>();
   private final CompletableFuture<Void> closed = new CompletableFuture<>();
@@ -55,8 +57,14 @@ final class ServedExport {
     void refuse();
   }
 
-  ServedExport(Export export, WriteCache writeCache, Loop loop, ExportMeters meters) {
+  ServedExport(
+      Export export,
+      Optional<ContentId> contentId,
+      WriteCache writeCache,
+      Loop loop,
+      ExportMeters meters) {
     this.export = export;
+    this.contentId = contentId;
     this.writeCache = writeCache;
     this.loop = loop;
     this.meters = meters;
@@ -149,13 +157,22 @@ final class ServedExport {
 
   private void connectionsChanged() {
     meters.connected(connections.size());
-    clients =
-        connections.stream().map(connection -> connection.client().name()).distinct().toList();
+    clients = connections.stream().map(Transmission::client).distinct().toList();
   }
 
   /** The connected clients. Any thread may call this. */
-  List<String> clients() {
+  List<Client> clients() {
     return clients;
+  }
+
+  /** Closes this client's connections, and returns when they are closed. */
+  void disconnect(Client client, String reason) {
+    loop.events()
+        .submit(() -> {
+          for (Transmission connection : List.copyOf(connections))
+            if (connection.client().equals(client)) connection.cut(reason);
+        })
+        .awaitUninterruptibly();
   }
 
   /** Accepts no more clients. Completes once all requests are answered and all clients are gone. */
@@ -189,6 +206,16 @@ final class ServedExport {
 
   Export export() {
     return export;
+  }
+
+  /** Empty for an export whose content only its clients change. */
+  Optional<ContentId> contentId() {
+    return contentId;
+  }
+
+  /** The name that clients should use. */
+  String exportName() {
+    return contentId.map(id -> id.exportName(export.name())).orElse(export.name());
   }
 
   Loop loop() {

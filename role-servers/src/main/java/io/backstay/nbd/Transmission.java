@@ -37,6 +37,9 @@ final class Transmission extends ChannelInboundHandlerAdapter {
 
   private static final long LINGER_SECONDS = 5;
 
+  /** Keeps a client from reconnecting in a tight loop while the export is unavailable. */
+  private static final long SUSPEND_SECONDS = 1;
+
   private final ServedExport served;
   private final Export export;
   private final Client client;
@@ -237,7 +240,8 @@ final class Transmission extends ChannelInboundHandlerAdapter {
       kept(request);
       return;
     }
-    answers.result(request.cookie, result);
+    if (result == Errno.ESHUTDOWN) suspend();
+    else answers.result(request.cookie, result);
     request.release();
     finished(request, result);
   }
@@ -316,6 +320,7 @@ final class Transmission extends ChannelInboundHandlerAdapter {
   boolean answerLate(Request request) {
     intake.givenBack(request);
     meters.answeredLate(request);
+    if (request.error == Errno.ESHUTDOWN) suspend();
     boolean sends = !over;
     if (sends) answers.late(request);
     request.release();
@@ -349,6 +354,15 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     context.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
     // Limits the wait for a client that does not read its last replies.
     context.executor().schedule(() -> context.close(), LINGER_SECONDS, TimeUnit.SECONDS);
+  }
+
+  /** Leaves all open requests unanswered, and closes the connection a moment later. */
+  private void suspend() {
+    if (over) return;
+    LOG.info("{} is unavailable; {} must reconnect", export.name(), client.name());
+    over();
+    answers.flush();
+    context.executor().schedule(() -> context.close(), SUSPEND_SECONDS, TimeUnit.SECONDS);
   }
 
   /** Closes the connection immediately, discarding requests not yet passed to the export. */

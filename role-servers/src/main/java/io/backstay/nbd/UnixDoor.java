@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
@@ -22,6 +23,9 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
   private static final int NAME_CHARACTERS_MIN = 12;
 
   private static final String SUFFIX = ".sock";
+
+  /** Volume names cannot begin with a dot. */
+  private static final String DEVICE_SOCKET = ".devices";
 
   private final Path directory;
   private final NbdServer server;
@@ -51,18 +55,18 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
   }
 
   @Override
-  public String open(Export export) throws IOException {
+  public String open(Export export, Optional<ContentId> contentId) throws IOException {
     Path socket = socket(export.name());
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
-    server.add(export, WriteCache.DURABLE);
+    server.add(export, contentId, WriteCache.DURABLE);
     try {
       NbdListener listener = server.listenUnix(socket, export.name());
       listeners.put(export.name(), listener);
-      return listener.uri(export.name());
+      return listener.uri(server.find(export.name()).orElseThrow().exportName());
     } catch (IOException e) {
       server.remove(export.name());
       throw e;
@@ -91,6 +95,43 @@ public final class UnixDoor implements VolumeDoor, AutoCloseable {
   @Override
   public List<String> clients(String volume) {
     return server.clients(volume);
+  }
+
+  /**
+   * A served volume, as its attached device sees it.
+   *
+   * @param isConnected whether the device has a connection
+   */
+  public record DeviceExport(ContentId contentId, long sizeBytes, boolean isConnected) {}
+
+  /** Empty if the volume is not being served. */
+  public Optional<DeviceExport> deviceExport(String volume) {
+    return server
+        .find(volume)
+        .flatMap(served ->
+            served
+                .contentId()
+                .map(id ->
+                    new DeviceExport(
+                        id,
+                        served.export().sizeBytes(),
+                        served.clients().contains(Client.ATTACHED_DEVICE))));
+  }
+
+  /**
+   * Starts listening for attached devices, if necessary, and returns the path of that socket. It is
+   * separate so that these devices are not listed among the {@link #clients}.
+   */
+  public synchronized Path deviceSocket() throws IOException {
+    Path socket = directory.resolve(DEVICE_SOCKET);
+    if (!listeners.containsKey(DEVICE_SOCKET))
+      listeners.put(DEVICE_SOCKET, server.listenForDevices(socket));
+    return socket;
+  }
+
+  /** Makes the volume's attached device reconnect. */
+  public void disconnectDevice(String volume, String reason) {
+    server.find(volume).ifPresent(served -> served.disconnect(Client.ATTACHED_DEVICE, reason));
   }
 
   @Override

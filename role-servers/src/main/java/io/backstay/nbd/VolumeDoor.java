@@ -2,6 +2,7 @@ package io.backstay.nbd;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /** Makes a storage server's volumes or an archive's exports available to clients. */
 public interface VolumeDoor {
@@ -10,7 +11,12 @@ public interface VolumeDoor {
    *
    * @return the URI for NBD clients
    */
-  String open(Export export) throws IOException;
+  default String open(Export export) throws IOException {
+    return open(export, Optional.empty());
+  }
+
+  /** Like {@link #open(Export)}, but refuses clients that ask for other content than this. */
+  String open(Export export, Optional<ContentId> contentId) throws IOException;
 
   /**
    * Answers the outstanding requests, disconnects the clients, and stops serving the volume. Does

@@ -158,6 +158,8 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           OPERATOR;
       case Command.ForMachines _ -> RUNS;
       case Command.ForBorrowers _ -> EnumSet.of(Role.STORAGE);
+      // Commands on a joined host use a server's certificate. This only applies local settings.
+      case Command.AttachVolume _ -> MEMBERS;
       case Command.ForDqlite _, Command.ForCommonSnapshot _ -> EnumSet.of(Role.WORKER);
       case Command.SignOfLife _ -> EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
 

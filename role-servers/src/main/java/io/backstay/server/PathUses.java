@@ -195,6 +195,10 @@ public final class PathUses {
     DeviceStack stack = devices.stack(wanted.path());
     if (stack.around().contains(DeviceStack.POOL))
       return Optional.of("in the directory of a pool, on one of its disks");
+    // A killed process cannot exit while it waits for I/O, and this I/O needs the next process.
+    if (stack.isOnAttachedVolume() && !self.server().isEmpty())
+      return Optional.of(
+          "on an attached volume, where a restarting storage server would wait for itself");
     String identity = wanted.identity().isEmpty() ? identity(wanted.path()) : wanted.identity();
     for (Owner owner : owners()) {
       boolean own = owner.marker().equals(self.marker());

@@ -114,6 +114,8 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
     // Never reinitialise a volume that was already added: client writes would be lost.
     boolean isNew = store.get(operation.volume()).record().isEmpty();
     logged.paths().requirePermitted(record);
+    if (hasLog && isNew && isNew(record, operation.entry().epoch()) && !logged.isOwnData(record))
+      requireNoOtherUser(record);
     logged.paths().take(record);
     if (isNew && logged.isOwnData(record)) own(record.volume()).useKept(record);
     boolean wasServed = hasLog && isNew && wasServed(record, operation.entry().epoch());
@@ -128,6 +130,22 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
         () -> {
           if (hasLog && isNew) logged.serve(record);
         });
+  }
+
+  /**
+   * After a power loss, replaying the log would corrupt what such a user has written (rule AT8).
+   */
+  private void requireNoOtherUser(ProtectionRecord record)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<String> user = parts.devices().configuredUser(record.device());
+    if (user.isEmpty()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.IN_USE, "this host is configured to use the disk directly")
+            .attempted("convert %s to a logged volume".formatted(record.device()))
+            .found(user.get())
+            .next(
+                "remove that entry. After adding the volume with --attach, use /dev/backstay/%s in its place"
+                    .formatted(record.volume())));
   }
 
   /**
@@ -163,6 +181,10 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
       if (isBlank) elsewhere.requireNone(operation, isNew);
       else if (!isNew) lacking = elsewhere.lacking(operation);
     }
+    // If the server has lost its files, it does not know which writes it had acknowledged.
+    boolean hasLostFiles = !isNew && record.sendsLog(parts.config().name());
+    if (hasLostFiles || logged.hadClients(record.volume()))
+      logged.replaceContent(record.volume(), "adding the volume again");
     try {
       if (isBlank || isNew) logged.files().make(record);
       else logged.files().makeLog(record, lacking);

@@ -12,9 +12,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Command.ForLoggedVolume;
 import io.backstay.wire.Reply;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 
 /** Immediate commands for logged volumes. Each runs only if the volume's state allows it. */
 record LoggedCommands(
@@ -23,14 +21,19 @@ record LoggedCommands(
     LoggedVolumes logged,
     DestroyCheck destroying) {
 
-  Reply answer(ForLoggedVolume command, Function<StorageVolume, Reply.VolumeFacts> facts)
+  /** Describes the volume after the command. */
+  interface Report {
+    Reply.Volumes get() throws IOException, InterruptedException;
+  }
+
+  Reply answer(ForLoggedVolume command, Report report)
       throws RefusedException, IOException, InterruptedException {
     if (command instanceof Command.TakeSnapshot take) {
       return new Reply.SnapshotTaken(
           served(take.volume()).snapshot(take.label(), Optional.empty()));
     }
     carryOut(command);
-    return new Reply.Volumes(List.of(facts.apply(store.get(command.volume()))));
+    return report.get();
   }
 
   private void carryOut(ForLoggedVolume command)
@@ -41,6 +44,10 @@ record LoggedCommands(
       case Command.StopVolume _ -> {
         change(volume, OperationKind.STOP_VOLUME);
         logged.withdraw(volume);
+      }
+      case Command.AttachVolume _ -> {
+        served(volume);
+        logged.attachments().attach(volume);
       }
       case Command.StartVolume _ -> logged.serve(change(volume, OperationKind.START_VOLUME));
       case Command.AcceptLoss _ -> {

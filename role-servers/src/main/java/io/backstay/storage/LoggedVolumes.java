@@ -5,6 +5,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
+import io.backstay.nbd.ContentId;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.seam.Gate;
 import io.backstay.seam.SharedMemories;
@@ -17,10 +18,13 @@ import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.VolumeParts;
 import io.backstay.volume.RunningOperation;
 import io.backstay.volume.VolumeStore;
+import io.backstay.wire.AttachmentStatus;
+import io.backstay.wire.ConnectedClients;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,6 +43,9 @@ final class LoggedVolumes {
   private final RoleParts parts;
   private final VolumeFiles files;
   private final VolumeDoor door;
+  private final Attachments attachments;
+  private final ContentIds contentIds;
+  private final BypassWatch bypasses;
   private final VolumeStore<StorageVolume> store;
   private final VolumePaths paths;
   private final DeletedFiles deleted;
@@ -55,11 +62,15 @@ final class LoggedVolumes {
       RoleParts parts,
       SharedMemories memories,
       VolumeDoor door,
+      Attachments attachments,
       VolumeStore<StorageVolume> store,
       LogSettings usual) {
     this.parts = parts;
     this.files = new VolumeFiles(parts, memories, store, usual);
     this.door = door;
+    this.attachments = attachments;
+    this.contentIds = new ContentIds(store, parts.time());
+    this.bypasses = new BypassWatch(store, parts.devices(), parts.time());
     this.store = store;
     this.upkeep = new PeriodicCheck(parts, store, this);
     this.paths = new VolumePaths(parts, this);
@@ -209,13 +220,21 @@ final class LoggedVolumes {
   private void open(ProtectionRecord record, boolean lossAccepted) {
     String name = record.volume();
     try {
+      if (lossAccepted) replaceContent(name, "an accepted loss of writes");
       prepare(record, lossAccepted);
+      ContentId contentId = contentIds.get(name);
+      Optional<Instant> exposedUntil =
+          isOwnData(record)
+              ? Optional.empty()
+              : bypasses.opening(record, AppliedLog.wasReleased(files.of(record)));
       LoggedVolume volume = LoggedVolume.open(files.of(record), lossAccepted);
       ComparedVolume compared = new ComparedVolume(volume);
-      String uri = letIn(volume);
+      String uri = letIn(volume, contentId);
       WlogSender sender = new WlogSender(parts, records(name), volume);
       Thread sending = parts.time().fork("send the log of " + name, sender);
-      served.put(name, new ServedVolume(volume, compared, uri, new Forecast(), sender, sending));
+      served.put(
+          name,
+          new ServedVolume(volume, compared, uri, exposedUntil, new Forecast(), sender, sending));
       // A new record may have arrived meanwhile.
       store
           .get(name)
@@ -224,9 +243,32 @@ final class LoggedVolumes {
           .ifPresent(this::follow);
       troubles.remove(name);
       LOG.info("serving volume {} at {}", name, uri);
+      attachments.refresh(name);
     } catch (IOException e) {
       troubles.report(name, e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
+  }
+
+  /**
+   * Locks out the volume's earlier clients, whose caches would corrupt the new content (rule AT5).
+   * Call this before the content changes, while the volume is not served.
+   *
+   * @param cause such as "an in-place restore"
+   */
+  void replaceContent(String volume, String cause) throws IOException, InterruptedException {
+    contentIds.renew(volume, cause);
+    attachments.disconnect(volume);
+  }
+
+  /** Whether this server has ever served a volume with this name. */
+  boolean hadClients(String volume) throws IOException {
+    return contentIds.exists(volume);
+  }
+
+  Attachments attachments() {
+    return attachments;
   }
 
   /**
@@ -242,6 +284,7 @@ final class LoggedVolumes {
       if (isOwnData(record)) volume.lengthenData(record.sizeBytes());
       volume.resize(record.sizeBytes());
       LOG.info("volume {} has {} bytes", record.volume(), record.sizeBytes());
+      attachments.refresh(record.volume());
     } finally {
       lock.unlock();
     }
@@ -254,9 +297,9 @@ final class LoggedVolumes {
   }
 
   /** Starts accepting clients. Closes the volume if that fails. */
-  private String letIn(LoggedVolume volume) throws IOException {
+  private String letIn(LoggedVolume volume, ContentId contentId) throws IOException {
     try {
-      return door.open(volume);
+      return door.open(volume, Optional.of(contentId));
     } catch (IOException e) {
       try {
         volume.stop();
@@ -277,12 +320,24 @@ final class LoggedVolumes {
     ReentrantLock lock = lock(volume);
     lock.lockInterruptibly();
     try {
+      Optional.ofNullable(served.get(volume)).ifPresent(open -> open.volume().drain());
       door.close(volume);
       ServedVolume was = served.remove(volume);
       troubles.remove(volume);
-      if (was != null) was.stop(data -> deleted.save(volume, data));
+      if (was == null) return;
+      was.stop(data -> deleted.save(volume, data));
+      noteClosed(volume);
     } finally {
       lock.unlock();
+    }
+  }
+
+  private void noteClosed(String volume) {
+    try {
+      Optional<ProtectionRecord> record = store.get(volume).record();
+      if (record.isPresent() && !isOwnData(record.get())) bypasses.closed(record.get());
+    } catch (IOException e) {
+      LOG.warn("volume {} will be verified when it is served again: {}", volume, e.getMessage());
     }
   }
 
@@ -361,8 +416,16 @@ final class LoggedVolumes {
     return one.compared();
   }
 
-  List<String> clients(String volume) {
+  private List<String> clients(String volume) {
     return door.clients(volume);
+  }
+
+  /**
+   * @throws RefusedException {@code in-use} if the volume has clients, or its device has users
+   */
+  void requireUnused(String volume) throws RefusedException, IOException {
+    AttachmentStatus device = attachments.status(volume::equals).get(volume);
+    ConnectedClients.requireNone(volume, Optional.ofNullable(device), clients(volume));
   }
 
   /**

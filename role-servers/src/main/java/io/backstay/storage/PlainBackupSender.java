@@ -79,6 +79,7 @@ final class PlainBackupSender {
         throw e;
       }
     } catch (SourceUnreadableException e) {
+      if (e.getCause() instanceof CannotFreezeException lost) throw notFrozen(lost);
       throw new RefusedException(
           Refusal.of(
                   RefusalCode.SOURCE_UNREADABLE,
@@ -95,13 +96,17 @@ final class PlainBackupSender {
       paths.requireSource(record);
       return Source.open(parts, record);
     } catch (CannotFreezeException e) {
-      throw new RefusedException(
-          Refusal.of(RefusalCode.WRONG_STATE, e.getMessage())
-              .attempted("read %s at a single point in time".formatted(record.device()))
-              .next(e.next()));
+      throw notFrozen(e);
     } catch (AccessDeniedException | UnusablePathException e) {
       throw PathRefusal.unlessPassing(e, "read %s for a backup".formatted(record.device()));
     }
+  }
+
+  private RefusedException notFrozen(CannotFreezeException e) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, e.getMessage())
+            .attempted("read %s at a single point in time".formatted(record.device()))
+            .next(e.next()));
   }
 
   private WorkResult.BackedUp converse(RunningOperation operation, Source source, Channel channel)
@@ -265,7 +270,7 @@ final class PlainBackupSender {
                 .attempted("back up %s from %s".formatted(record.volume(), record.device()))
                 .found("before: %s, after: %s".formatted(stamp.evidence(), now.evidence()))
                 .next(
-                    "stop all writes during the backup, back up from a snapshot, or use a logged volume"));
+                    "stop all writes during the backup, or use a logged volume. For a logical volume, provide free space in its volume group or thin pool, so that Backstay can take a snapshot"));
       }
       return stamp.known() && now.known() ? Proof.UNCHANGED : Proof.UNPROVEN;
     }

@@ -9,6 +9,7 @@ import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Reply;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -16,12 +17,14 @@ import java.util.Optional;
  * A logged volume that is being served, and the thread that sends its log.
  *
  * @param compared hashes the volume while clients use it
+ * @param exposedUntil see {@link BypassWatch}
  * @param sending the sender's thread
  */
 record ServedVolume(
     LoggedVolume volume,
     ComparedVolume compared,
     String nbdUri,
+    Optional<Instant> exposedUntil,
     Forecast forecast,
     WlogSender sender,
     Thread sending) {
@@ -74,6 +77,7 @@ record ServedVolume(
         history.session().firstGid(),
         history.givenUp().map(LogHistory.GivenUp::sentUpTo),
         clients,
-        history.rolledBack());
+        history.rolledBack(),
+        exposedUntil);
   }
 }

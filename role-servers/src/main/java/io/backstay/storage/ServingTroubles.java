@@ -1,5 +1,6 @@
 package io.backstay.storage;
 
+import io.backstay.seam.NoSpaceException;
 import io.backstay.storage.log.LogOlderException;
 import io.backstay.storage.log.LossNotAcceptedException;
 import io.backstay.wire.ReportedProblem;
@@ -55,6 +56,6 @@ final class ServingTroubles {
   }
 
   boolean hadNoRoom(String volume) {
-    return of(volume).filter(FullDisk::isCauseOf).isPresent();
+    return of(volume).filter(NoSpaceException::isCauseOf).isPresent();
   }
 }

@@ -26,7 +26,6 @@ import io.backstay.volume.Task;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
-import io.backstay.wire.ConnectedClients;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
@@ -57,7 +56,7 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
       throws RefusedException, IOException {
     StorageVolume before = found.record().isPresent() ? found : adopted(found, work);
     ProtectionRecord record = before.record().orElseThrow();
-    ConnectedClients.requireNone(start.volume(), logged.clients(start.volume()));
+    logged.requireUnused(start.volume());
     SourceDevice device = new SourceDevice(parts, store, logged);
     device.requireOwn(record, before.restoring());
     try {
@@ -218,6 +217,8 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
               new Message.OpenPoint(operation.operation(), record.volume(), point.gid(), from)));
       requireHeld(channel, work.archive());
       operation.checkpoint();
+      if (record.kind() == VolumeKind.LOGGED)
+        logged.replaceContent(record.volume(), "an in-place restore");
       // From here on, the volume's data is overwritten. The archive has a hold on the point. The
       // previous data is saved in a point or a copy, unless there was no space or the user opted
       // out.

@@ -32,6 +32,7 @@ import io.backstay.target.Targets;
 import io.backstay.transfer.ImageReceiver;
 import io.backstay.volume.Operations;
 import io.backstay.volume.VolumeStore;
+import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.CommonCommand;
@@ -81,11 +82,15 @@ public final class StorageService implements RoleService {
     this(parts, memories, door, LogSettings.DEFAULTS);
   }
 
-  /** Creates a storage server that also backs up and restores virtual machines. */
+  /** Creates a storage server that also attaches devices and manages virtual machines. */
   public StorageService(
-      RoleParts parts, SharedMemories memories, VolumeDoor door, MachineHost machines)
+      RoleParts parts,
+      SharedMemories memories,
+      VolumeDoor door,
+      Attachments attachments,
+      MachineHost machines)
       throws IOException {
-    this(parts, memories, door, LogSettings.DEFAULTS, machines);
+    this(parts, memories, door, LogSettings.DEFAULTS, attachments, machines);
   }
 
   /**
@@ -94,7 +99,7 @@ public final class StorageService implements RoleService {
   public StorageService(
       RoleParts given, SharedMemories memories, VolumeDoor door, LogSettings usual)
       throws IOException {
-    this(given, memories, door, usual, MachineHost.NONE);
+    this(given, memories, door, usual, Attachments.NONE, MachineHost.NONE);
   }
 
   private StorageService(
@@ -102,6 +107,7 @@ public final class StorageService implements RoleService {
       SharedMemories memories,
       VolumeDoor door,
       LogSettings usual,
+      Attachments attachments,
       MachineHost machines)
       throws IOException {
     this.machines = machines;
@@ -109,7 +115,7 @@ public final class StorageService implements RoleService {
     this.memories = memories;
     this.store = new VolumeStore<>(parts.directory(), StorageVolume.class, StorageVolume::unknown);
     this.rights = new CommandRights(parts.servers(), volume -> store.get(volume).record());
-    this.logged = new LoggedVolumes(parts, memories, door, store, usual);
+    this.logged = new LoggedVolumes(parts, memories, door, attachments, store, usual);
     this.paths = logged.paths();
     DestroyCheck destroying = new DestroyCheck(parts.servers());
     this.operations =
@@ -141,8 +147,9 @@ public final class StorageService implements RoleService {
     store.load();
     parts.crashes().load();
     parts.uses().begin(uses());
-    targets.forgetOld();
+    logged.attachments().start();
     logged.start();
+    targets.forgetOld();
     machines.start(this::records);
     operations.resume();
   }
@@ -161,11 +168,13 @@ public final class StorageService implements RoleService {
   public void measure(MeterRegistry registry) {
     LogMeters logs = new LogMeters(registry, parts.time());
     Runnable ofMachines = machines.measure(registry);
+    Runnable ofDevices = logged.attachments().measure(registry);
     operations.measure(
         registry,
         () -> {
           logged.sample();
           ofMachines.run();
+          ofDevices.run();
           logs.show(logged.allFacts());
         });
   }
@@ -179,6 +188,7 @@ public final class StorageService implements RoleService {
   public void stop() throws InterruptedException {
     parts.crashes().stop();
     operations.stop();
+    logged.attachments().stop();
     logged.stop();
     machines.stop();
   }
@@ -194,7 +204,7 @@ public final class StorageService implements RoleService {
       case Command.ExamineDevice examine -> found(examine);
       case Command.ExamineTarget target -> targets.examine(target);
       case Command.ForLoggedVolume change ->
-          loggedCommands.answer(change, one -> facts(one, Map.of()));
+          loggedCommands.answer(change, () -> volumes(new Command.ListVolumes(change.volume())));
 
       case CommonCommand step -> commonSnapshots.answer(step);
       case HashRanges hash -> logged.compared(hash.volume()).hash(hash, parts.pool());
@@ -226,16 +236,17 @@ public final class StorageService implements RoleService {
   }
 
   /** Asks libvirt once for all VM disks, because a call for each would take too long. */
-  private Reply.Volumes volumes(Command.ListVolumes list) throws InterruptedException {
+  private Reply.Volumes volumes(Command.ListVolumes list) throws IOException, InterruptedException {
     Map<String, ReportedProblem> ofDisks =
         machines.troubles(
             records().stream()
                 .filter(one -> list.includes(one.volume()) && isOfMachine(one))
                 .toList());
+    Map<String, AttachmentStatus> attached = logged.attachments().status(list::includes);
     return new Reply.Volumes(
         store.all().stream()
             .filter(one -> list.includes(one.volume()))
-            .map(one -> facts(one, ofDisks))
+            .map(one -> facts(one, ofDisks, attached))
             .toList());
   }
 
@@ -243,7 +254,10 @@ public final class StorageService implements RoleService {
     return VmDisk.at(record.device()).isPresent();
   }
 
-  private Reply.VolumeFacts facts(StorageVolume volume, Map<String, ReportedProblem> ofDisks) {
+  private Reply.VolumeFacts facts(
+      StorageVolume volume,
+      Map<String, ReportedProblem> ofDisks,
+      Map<String, AttachmentStatus> attached) {
     Optional<ProtectionRecord> record = volume.record();
     return new Reply.VolumeFacts(
         volume.volume(),
@@ -265,7 +279,8 @@ public final class StorageService implements RoleService {
             .toList(),
         logged.facts(volume.volume()),
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(),
+        Optional.ofNullable(attached.get(volume.volume())));
   }
 
   /** Reports deleted files of a served volume. They exist only while the server keeps them open. */

@@ -16,7 +16,6 @@ import io.backstay.volume.RunningOperation;
 import io.backstay.volume.Task;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.Command;
-import io.backstay.wire.ConnectedClients;
 import java.io.IOException;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
@@ -42,8 +41,8 @@ record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolu
 
   @Override
   public StorageVolume admit(StorageVolume before, Command.Start start, Work.ClearVolume clear)
-      throws RefusedException {
-    requireNoClients(before.volume());
+      throws RefusedException, IOException {
+    logged.requireUnused(before.volume());
     // Rolling back a failed 'volume add' needs no grant: it undoes only that command's changes and
     // deletes no data.
     boolean isUndo = clear.grant().isEmpty() && !clear.deleteData() && wasAddedBy(before, start);
@@ -57,10 +56,6 @@ record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolu
         .anyMatch(entry -> Command.Start.runOf(entry.operation()).equals(run));
   }
 
-  private void requireNoClients(String volume) throws RefusedException {
-    ConnectedClients.requireNone(volume, logged.clients(volume));
-  }
-
   @Override
   public Conclusion<StorageVolume> attempt(RunningOperation operation, Work.ClearVolume clear)
       throws RefusedException, IOException, InterruptedException {
@@ -70,6 +65,7 @@ record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolu
             ? withoutLog(operation, record, clear)
             : Optional.of(record.device());
     parts.devices().forget(record.volume());
+    logged.attachments().remove(record.volume());
     return new Conclusion<>(
         new WorkResult.VolumeCleared(data), StorageVolume::clear, () -> endUse(record));
   }
@@ -86,7 +82,7 @@ record VolumeClear(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolu
   private Optional<String> withoutLog(
       RunningOperation operation, ProtectionRecord record, Work.ClearVolume clear)
       throws RefusedException, IOException, InterruptedException {
-    requireNoClients(record.volume());
+    logged.requireUnused(record.volume());
     OwnFiles files = new OwnFiles(store.directory(record.volume()));
     boolean isOwn = logged.isOwnData(record);
     // After an incomplete restore, the log no longer matches the data (rule P12).

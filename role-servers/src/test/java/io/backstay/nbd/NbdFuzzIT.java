@@ -257,6 +257,7 @@ class NbdFuzzIT {
     exports.add(
         new ServedExport(
             export,
+            Optional.empty(),
             WriteCache.DURABLE,
             new Loop(channel.eventLoop(), reads, replies),
             new ExportMeters(export.name(), new SimpleMeterRegistry(), Time.system())));

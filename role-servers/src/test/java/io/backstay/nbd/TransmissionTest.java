@@ -142,6 +142,18 @@ class TransmissionTest {
     }
   }
 
+  /** Rule AT4: the client must send the request again, and an error reply would prevent that. */
+  @Test
+  void anUnavailableVolumeClosesTheConnectionWithoutAReply() throws Exception {
+    try (RawClient client = simple()) {
+      export.shut();
+      client.write(0, 1, 0, pattern(512, 1));
+      export.awaitKept(1);
+      export.answerOne(Errno.ESHUTDOWN);
+      assertThat(client.isClosed()).isTrue();
+    }
+  }
+
   @Test
   void aVolumeErrorFailsOnlyThatRequest() throws IOException {
     export.fail(Errno.EIO);

@@ -80,8 +80,8 @@ class ClearingIT {
     assertThat(TwinGroup.read(group.storage.disk, kept)).isEqualTo(source.model);
     assertThat(group.storage.disk.directory("/state/volumes/vol0").list())
         .as("no log, and no data under the old name")
-        .hasSize(3)
-        .contains("metadata", "metadata-copy");
+        .hasSize(5)
+        .contains("metadata", "metadata-copy", "content-id", "content-id-copy");
   }
 
   @Test

@@ -21,6 +21,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.Semaphore;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -79,6 +80,7 @@ class ServingIT {
   @Test
   void aStoppedVolumeStaysStoppedUntilItIsStarted() throws Exception {
     assertThat(volume().state()).isEqualTo("SYNC_READY");
+    String uri = volume().log().orElseThrow().nbdUri();
     Reply.VolumeFacts stopped = one(ask(OPERATOR, new Command.StopVolume("vol0")));
     assertThat(stopped.state()).isEqualTo("STOPPED");
     assertThat(stopped.log()).isEmpty();
@@ -89,10 +91,26 @@ class ServingIT {
     assertThat(volume().state()).isEqualTo("STOPPED");
     Reply.VolumeFacts started = one(ask(OPERATOR, new Command.StartVolume("vol0")));
     assertThat(started.state()).isEqualTo("SYNC_READY");
-    assertThat(started.log().orElseThrow().nbdUri()).isEqualTo("memory:vol0");
+    assertThat(started.log().orElseThrow().nbdUri()).isEqualTo(uri);
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0")))).isEqualTo(started);
     group.storage.dieAndStart();
     assertThat(volume().log()).isPresent();
+  }
+
+  /** Rule AT5. */
+  @Test
+  void theContentIdChangesWithAnAcceptedLossButNotWithARestartOrAGap() throws Exception {
+    String uri = volume().log().orElseThrow().nbdUri();
+    group.storage.dieAndStart();
+    ask(OPERATOR, new Command.ResetVolume("vol0", Integer.MAX_VALUE));
+    assertThat(volume().log().orElseThrow().nbdUri()).isEqualTo(uri);
+
+    group.storage.disk.devices().delete(group.ownPlace().log());
+    group.storage.disk.powerLoss(new Random(1));
+    group.storage.dieAndStart();
+    assertThat(volume().log()).isEmpty();
+    ask(OPERATOR, new Command.AcceptLoss("vol0"));
+    assertThat(volume().log().orElseThrow().nbdUri()).startsWith("memory:vol0.").isNotEqualTo(uri);
   }
 
   @Test

@@ -120,7 +120,7 @@ public final class Age {
       LiveGroup group, String volume, AgedVolume aged, long[] rounds, BiConsumer<Long, Long> cuts)
       throws Exception {
     String uri = group.succeed("volume", "show", volume).at("/volume/nbdUri").asText();
-    try (NbdClient client = NbdClient.connect(NbdClient.address(uri), volume);
+    try (NbdClient client = NbdClient.connect(uri);
         GroupConnection connection = new GroupConnection(group.layout(), Time.system())) {
       Servers servers = connection.servers(GroupFile.read(group.layout()));
       for (long round : rounds) {

@@ -223,8 +223,11 @@ final class ContinuousVolume extends WrittenVolume {
   }
 
   static RawClient client(JsonNode export) throws IOException {
-    return RawClient.using(
-        export.path("name").asText(), NbdClient.address(export.path("nbdUri").asText()));
+    return client(export.path("nbdUri").asText());
+  }
+
+  private static RawClient client(String uri) throws IOException {
+    return RawClient.using(NbdClient.exportName(uri), NbdClient.address(uri));
   }
 
   void close(JsonNode export) throws IOException, InterruptedException {
@@ -255,7 +258,7 @@ final class ContinuousVolume extends WrittenVolume {
   void assertStoragesAreEqual() throws Exception {
     writes().pause();
     for (String storage : writer().storages())
-      try (RawClient client = RawClient.using(name, address(storage))) {
+      try (RawClient client = client(address(storage))) {
         assertWritten(Instant.MAX, read(client));
       }
   }

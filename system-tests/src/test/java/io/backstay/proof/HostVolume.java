@@ -10,9 +10,7 @@ import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.UnixDomainSocketAddress;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -50,10 +48,10 @@ final class HostVolume implements AutoCloseable {
             "backstay volume add %s --on %s --size %dM --tail-size 8M --archive %s --release-on archive"
                 .formatted(name, storage, MEBIBYTES, String.join(",", archives))));
     String uri = json(hosts, "h1", "volume show " + name).path("volume").path("nbdUri").asText();
-    Path socket = NbdClient.address(uri).getPath();
+    String socket = NbdClient.address(uri).getPath().toString();
     VolumeWriter writer =
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Time.system());
-    writer.join(storage, () -> UnixDomainSocketAddress.of(hosts.at(host, socket.toString())));
+    writer.join(storage, () -> uri.replace(socket, hosts.at(host, socket).toString()));
     writer.client().rest(BETWEEN_WRITES);
     writer.client().start();
     for (String archive : archives)

@@ -156,9 +156,9 @@ class LostPairsIT {
     assertThat(doctor.json().findValuesAsText("volume"))
         .as("%s%n%s", recovery, doctor)
         .doesNotContain(volume);
-    String target = group.succeed("volume", "show", volume).at("/volume/storage").asText();
+    String current = group.succeed("volume", "show", volume).at("/volume/nbdUri").asText();
     Path served = directory.resolve(volume + ".served");
-    tools.run("qemu-img", "convert", "-f", "raw", uri(volume, target), served.toString());
+    tools.run("qemu-img", "convert", "-f", "raw", current, served.toString());
     assertThat(served).hasBinaryContent(after(2));
     group.succeed("snapshot", "take", volume, "--label", "last");
     for (String archive : ARCHIVES) {

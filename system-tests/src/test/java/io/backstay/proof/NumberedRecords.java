@@ -7,7 +7,6 @@ import io.backstay.cli.LiveGroup;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdSource;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,7 +27,7 @@ final class NumberedRecords implements AutoCloseable {
   private static final Duration RECONNECT_EVERY = Duration.ofMillis(50);
 
   private final LiveGroup group;
-  private final List<SocketAddress> addresses = new ArrayList<>();
+  private final List<String> addresses = new ArrayList<>();
 
   private final Thread writer;
   private volatile long acknowledged;
@@ -51,16 +50,15 @@ final class NumberedRecords implements AutoCloseable {
           "--on",
           storage);
       group.succeed("backup", "full", volume);
-      addresses.add(
-          NbdClient.address(group.succeed("volume", "show", volume).at("/volume/nbdUri").asText()));
+      addresses.add(group.succeed("volume", "show", volume).at("/volume/nbdUri").asText());
     }
     writer = Thread.ofPlatform().start(this::keepWriting);
   }
 
   private void keepWriting() {
     while (!stopped) {
-      try (NbdClient even = NbdClient.connect(addresses.get(0), VOLUMES.get(0));
-          NbdClient odd = NbdClient.connect(addresses.get(1), VOLUMES.get(1))) {
+      try (NbdClient even = NbdClient.connect(addresses.get(0));
+          NbdClient odd = NbdClient.connect(addresses.get(1))) {
         while (!stopped) writeNext(acknowledged % 2 == 0 ? odd : even);
       } catch (IOException e) {
         LockSupport.parkNanos(RECONNECT_EVERY.toNanos()); // A storage server is restarting.

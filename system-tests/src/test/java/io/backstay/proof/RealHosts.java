@@ -157,8 +157,14 @@ final class RealHosts implements AutoCloseable {
   }
 
   /** Includes the caches for a fast start in the package. That pays off after about 30 commands. */
-  void trainPackage() throws IOException, InterruptedException {
+  Path trainPackage() throws IOException, InterruptedException {
     made = Optional.of(makePackage(true));
+    return made.get();
+  }
+
+  /** The directory with the Debian system that all these hosts start from. */
+  Path baseSystem() throws IOException, InterruptedException {
+    return Path.of(succeeded(call("root")).strip());
   }
 
   private Path makePackage(boolean isTrained) throws IOException, InterruptedException {

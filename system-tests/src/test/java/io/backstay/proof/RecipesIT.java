@@ -17,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs the README's transcript and the manual's sh blocks in a shell with its own /srv and /mnt.
- * Copies of files replace LVM.
  */
 @Tag("system")
 class RecipesIT {
@@ -28,29 +27,15 @@ class RecipesIT {
       """
       set -e
       mount --make-rprivate /
-      mkdir -p srv/images srv/vg0 mnt
+      mkdir -p srv/images mnt
       mount --bind srv /srv
       mount --bind mnt /mnt
-      lvcreate() { cp /srv/vg0/data /srv/vg0/data-backup; }
-      lvremove() { rm /srv/vg0/data-backup; }
-      for file in /srv/images/db.img /srv/vg0/data; do
-        truncate -s 64M $file
-        mkfs.ext4 -q $file >&2
-      done
+      truncate -s 64M /srv/images/db.img
+      mkfs.ext4 -q /srv/images/db.img >&2
+      trap 'for volume in vol1 db data; do backstay volume detach $volume --force || true; done >&2' EXIT
+      sleep() { command sleep $((4 * $1)); } # on a busy host, a point can be seconds late
       backstay up --while $PPID >&2
       set -x
-      """;
-
-  /** The step that the README only mentions in a comment. */
-  private static final String MOUNT =
-      """
-      mkdir /srv/vol1 /mnt/vol1
-      nbdfuse /srv/vol1/disk "$(backstay volume show vol1 -o json | jq -r .volume.nbdUri)" >&2 &
-      trap 'umount /mnt/vol1; umount -l /srv/vol1; backstay down --yes >&2' EXIT
-      until [ -e /srv/vol1/disk ]; do sleep 0.2; done
-      mkfs.ext4 -q /srv/vol1/disk
-      mount -o loop /srv/vol1/disk /mnt/vol1
-      sleep() { command sleep $((4 * $1)); } # on a busy host, a point can be seconds late\
       """;
 
   @TempDir private Path directory;
@@ -60,26 +45,20 @@ class RecipesIT {
   }
 
   private static List<String> blocks() throws IOException {
-    String pages = page("docs/backing-up.md") + page("docs/installation.md");
+    String pages =
+        page("docs/backing-up.md") + page("docs/attaching.md") + page("docs/installation.md");
     return BLOCK.matcher(pages).results().map(block -> block.group(2)).toList();
-  }
-
-  /** The first backup of a volume is a full one. */
-  private static String withFirstBackup(String block) {
-    return block.contains("backup hash")
-        ? block.replace("backup hash", "backup full") + block
-        : block;
   }
 
   @Test
   void theReadmeTranscriptMatchesARealRun() throws Exception {
-    Prerequisites.requirePrograms("7zz", "nbdkit");
+    Prerequisites.requirePrograms("7zz", "nbdkit", "nbdfuse");
     List<String> transcript =
         page("README.md").split("```console\n")[1].split("```")[0].lines().toList();
     String script =
         transcript.stream()
             .filter(line -> line.startsWith("$ "))
-            .map(line -> line.startsWith("$ # Format") ? MOUNT : line.substring(2))
+            .map(line -> line.substring(2))
             .collect(Collectors.joining("\n"));
 
     assertThat(run(script).replace(directory.resolve("group").toString(), "/srv/backstay").lines())
@@ -102,17 +81,13 @@ class RecipesIT {
   void everyRecipeRunsAsWritten() throws Exception {
     List<String> blocks = blocks();
     assertThat(blocks).hasSizeGreaterThan(5);
-    run(
-        blocks.stream()
-            .map(RecipesIT::withFirstBackup)
-            .collect(Collectors.joining())
-            .replace("/dev/vg0/", "/srv/vg0/"));
+    run(String.join("", blocks));
   }
 
   /** Runs the script against a new group and returns its standard output. */
   private String run(String script) throws Exception {
     Prerequisites.requireTemporal();
-    Prerequisites.requirePrograms("nbdfuse", "jq", "unshare", "losetup");
+    Prerequisites.requirePrograms("qemu-storage-daemon", "unshare", "losetup");
     Prerequisites.requireRoot();
     Path programs = Files.createDirectory(directory.resolve("bin"));
     Path backstay = programs.resolve("backstay");

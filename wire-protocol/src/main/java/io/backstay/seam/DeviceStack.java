@@ -16,6 +16,9 @@ public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
   /** In {@code around}, stands for the directory of any pool on one of its disks. */
   public static final String POOL = "pool";
 
+  /** In {@code bytes} or {@code around}, stands for the device of any attached volume. */
+  public static final String ATTACHED = "attached volume";
+
   public DeviceStack {
     Objects.requireNonNull(self, "self");
     bytes = Set.copyOf(bytes);
@@ -25,6 +28,11 @@ public record DeviceStack(String self, Set<String> bytes, Set<String> around) {
   /** Whether the two paths share bytes, so that writing to one changes the other. */
   public boolean overlaps(DeviceStack other) {
     return bytes.contains(other.self) || other.bytes.contains(self);
+  }
+
+  /** Whether the path is the device of an attached volume, or is stored on one. */
+  public boolean isOnAttachedVolume() {
+    return bytes.contains(ATTACHED) || around.contains(ATTACHED);
   }
 
   /** Whether this path is inside {@code outer}: a directory, or a device with a file system. */

@@ -99,6 +99,14 @@ public interface Devices {
     return () -> {};
   }
 
+  /**
+   * Describes any configuration of this host that would use the file or device later, even if
+   * nothing has it open now, such as "/etc/fstab mounts /dev/sdb1".
+   */
+  default Optional<String> configuredUser(String path) throws IOException, InterruptedException {
+    return Optional.empty();
+  }
+
   /** Removes a volume's {@link #prepare} hooks, so a new volume cannot inherit them by name. */
   default void forget(String volume) throws IOException {}
 

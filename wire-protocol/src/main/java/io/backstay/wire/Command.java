@@ -291,6 +291,16 @@ public sealed interface Command {
     }
   }
 
+  /**
+   * Create the volume's block device. Refused unless the administrator has configured the
+   * attachment on the storage server's host.
+   */
+  record AttachVolume(String volume) implements ForLoggedVolume {
+    public AttachVolume {
+      Names.require("volume", volume);
+    }
+  }
+
   /** Resume serving a stopped volume. */
   record StartVolume(String volume) implements ForLoggedVolume {
     public StartVolume {

@@ -218,6 +218,7 @@ public sealed interface Reply {
    * @param log present for the volume's storage server
    * @param spool present for a proxy
    * @param archive present for an archive
+   * @param attachment present if the volume is attached on the storage server's host
    */
   record VolumeFacts(
       String volume,
@@ -230,7 +231,36 @@ public sealed interface Reply {
       List<ReportedProblem> troubles,
       Optional<LogFacts> log,
       Optional<SpoolFacts> spool,
-      Optional<ArchiveFacts> archive) {
+      Optional<ArchiveFacts> archive,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<AttachmentStatus> attachment) {
+    /** A volume that is not attached. */
+    public VolumeFacts(
+        String volume,
+        VolumeKind kind,
+        long sizeBytes,
+        String state,
+        long recordVersion,
+        long epoch,
+        List<String> running,
+        List<ReportedProblem> troubles,
+        Optional<LogFacts> log,
+        Optional<SpoolFacts> spool,
+        Optional<ArchiveFacts> archive) {
+      this(
+          volume,
+          kind,
+          sizeBytes,
+          state,
+          recordVersion,
+          epoch,
+          running,
+          troubles,
+          log,
+          spool,
+          archive,
+          Optional.empty());
+    }
+
     public VolumeFacts {
       // The name of an unknown volume ends up in a suggested command.
       Names.require("volume", volume);
@@ -240,6 +270,11 @@ public sealed interface Reply {
 
     public Optional<ReportedProblem> trouble(ReportedProblem.Kind... kinds) {
       return troubles.stream().filter(one -> List.of(kinds).contains(one.kind())).findFirst();
+    }
+
+    /** The NBD clients of a served volume, apart from its attached device. */
+    public List<String> clients() {
+      return log.map(LogFacts::clients).orElse(List.of());
     }
 
     /** The newest restorable point, if the server is an archive. */
@@ -405,6 +440,8 @@ public sealed interface Reply {
    * @param clients connected NBD clients, in human-readable form
    * @param putBack describes log data that the storage server lost in a disk rollback but other
    *     servers still have (rule P3)
+   * @param exposedUntil until when other programs could last have written to a converted disk
+   *     unnoticed (rule AT8)
    */
   record LogFacts(
       String nbdUri,
@@ -423,7 +460,8 @@ public sealed interface Reply {
       Optional<Long> firstGid,
       Optional<Long> givenUpFrom,
       List<String> clients,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> putBack) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> putBack,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> exposedUntil) {
 
     public LogFacts {
       clients = clients == null ? List.of() : List.copyOf(clients);

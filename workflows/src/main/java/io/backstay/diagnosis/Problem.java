@@ -75,10 +75,16 @@ public record Problem(
     VOLUME_UNKNOWN(true),
     /** Clients cannot use the volume. */
     STORAGE_NOT_SERVING(true),
+    /** An attached volume's device does not exist, or is not mounted (rule AT9). */
+    DEVICE_MISSING(true),
+    /** The requests of an attached volume's device have been waiting for a minute or more. */
+    DEVICE_STALLED(true),
     /** A served volume's file was deleted, and will be lost when the storage server closes it. */
     FILE_DELETED(true),
     /** The device of a plain volume differs in size from the volume. */
     SIZE_CHANGED(false),
+    /** A converted disk has not been compared with its backups since it was last unprotected. */
+    SOURCE_UNVERIFIED(false),
     /** New writes are not backed up. */
     LOG_OVERFLOW(false),
     LOG_FILLING(false),

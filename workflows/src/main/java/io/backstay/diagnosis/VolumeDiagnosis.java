@@ -7,6 +7,7 @@ import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeKind;
+import io.backstay.policy.ExposedSource;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.policy.RetentionSchedules;
@@ -18,6 +19,7 @@ import io.backstay.recovery.Evidence;
 import io.backstay.recovery.Examination;
 import io.backstay.recovery.Way;
 import io.backstay.recovery.Ways;
+import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubFacts;
@@ -95,7 +97,10 @@ public final class VolumeDiagnosis {
     for (Problem one : said()) if (!isTreatedBy(problems, one)) problems.add(one);
     LogPath path = new LogPath(evidence);
     if (problems.isEmpty()) problems.addAll(path.delays());
+    if (problems.isEmpty())
+      for (String archive : record.archives()) unverified(archive).ifPresent(problems::add);
     problems.addAll(path.filling());
+    evidence.at(record.storage()).flatMap(this::device).ifPresent(problems::add);
     for (String archive : record.copies()) damagedPoints(archive).ifPresent(problems::add);
     for (Lateness.Late late :
         lateness.of(record, Lateness.Facts.in(evidence.heard(), record.volume()), evidence.now()))
@@ -113,6 +118,50 @@ public final class VolumeDiagnosis {
             .ifPresent(problems::add);
     placement.together(record).ifPresent(found -> problems.add(together(found)));
     return List.copyOf(problems);
+  }
+
+  private Optional<Problem> unverified(String archive) {
+    return evidence
+        .at(record.storage())
+        .flatMap(source ->
+            evidence.at(archive).flatMap(copy -> ExposedSource.unverifiedSince(source, copy)))
+        .map(since ->
+            new Problem(
+                Kind.SOURCE_UNVERIFIED,
+                Subject.volumeAt(record.volume(), archive),
+                "other programs may have written to %s before %s, and it has not been compared with %s since. The comparison starts automatically"
+                    .formatted(record.device(), since, archive),
+                Remedy.harmless(
+                    Way.SEND_AGAIN,
+                    new Step.Run(
+                        new VerifySource.Input(
+                            record.volume(), record.unlessPrimary(archive), null)))));
+  }
+
+  /** A volume that cannot be served has no device either, but that is reported already. */
+  private Optional<Problem> device(Reply.VolumeFacts facts) {
+    Optional<AttachmentStatus> device =
+        facts.attachment().filter(status -> status.problem().isPresent());
+    if (device.isEmpty()) return Optional.empty();
+    String volume = record.volume();
+    String storage = record.storage();
+    boolean isStalled = device.get().state() == AttachmentStatus.State.STALLED;
+    boolean isServed = facts.log().isPresent();
+    boolean isStopped = !isServed && facts.troubles().isEmpty();
+    if (!isServed && !isStopped && !isStalled) return Optional.empty();
+    String task;
+    if (isStopped) task = "the volume is stopped; run: backstay volume start " + volume;
+    else if (isStalled)
+      task =
+          "check that the volume's data and log disks respond and have free space, and that its log is not full. To fail the waiting requests instead, run on the host of %s: backstay volume detach %s --force"
+              .formatted(storage, volume);
+    else task = "on the host of %s, run: backstay volume attach %s".formatted(storage, volume);
+    return Optional.of(
+        new Problem(
+            isStalled ? Kind.DEVICE_STALLED : Kind.DEVICE_MISSING,
+            Subject.volumeAt(volume, storage),
+            device.get().problem().get(),
+            Remedy.byHand(task)));
   }
 
   /**

@@ -65,6 +65,7 @@ record RecoveryPlanner(ServerCalls calls) {
         facts.troubles(),
         facts.log(),
         facts.spool(),
-        facts.archive());
+        facts.archive(),
+        facts.attachment());
   }
 }

@@ -24,6 +24,7 @@ record StandbyPlanner(ServerCalls calls) {
     StandbyPlan.requireOther(calls.catalog(), record, storage);
     Optional<Reply.VolumeFacts> there = facts(storage, record.volume());
     if (input.remove()) return StandbyPlan.remove(head, record, storage, there.isPresent());
+    StandbyPlan.requireDetached(record, storage, facts(record.storage(), record.volume()));
     Reply.OwnPlace own =
         calls.ask(storage, new Command.FindOwnPlace(record.volume()), Reply.OwnPlace.class);
     Reply.DeviceFound device =

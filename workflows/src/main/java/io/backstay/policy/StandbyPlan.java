@@ -11,6 +11,7 @@ import io.backstay.seam.DeviceFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -74,6 +75,16 @@ public record StandbyPlan(
         storage,
         false,
         false);
+  }
+
+  /** An attached device waits for its server, so it would never switch to a standby (rule AT1). */
+  public static void requireDetached(
+      ProtectionRecord record, String storage, Optional<Reply.VolumeFacts> atTarget)
+      throws RefusedException {
+    if (atTarget.flatMap(Reply.VolumeFacts::attachment).isEmpty()) return;
+    throw refused(
+            record, storage, "the volume is attached, and an attached device cannot fail over")
+        .get("on the volume's host, run: backstay volume detach " + record.volume());
   }
 
   /** A device that the user provides must exist and be large enough for the volume. */

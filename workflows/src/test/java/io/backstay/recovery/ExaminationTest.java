@@ -127,7 +127,8 @@ class ExaminationTest {
         Optional.of(1L),
         Optional.of(8L),
         List.of(),
-        Optional.of("a0 has gid 9"));
+        Optional.of("a0 has gid 9"),
+        Optional.empty());
   }
 
   /** A proxy took the log up to gid 8, and the storage deleted it. */

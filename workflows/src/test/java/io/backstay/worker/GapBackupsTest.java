@@ -86,7 +86,8 @@ class GapBackupsTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            rolledBack);
+            rolledBack,
+            Optional.empty());
     return facts(Optional.of(log), Optional.empty());
   }
 

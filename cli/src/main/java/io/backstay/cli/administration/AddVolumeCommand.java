@@ -2,12 +2,16 @@ package io.backstay.cli.administration;
 
 import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RetentionText;
+import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPath;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Sizes;
 import io.backstay.client.connection.Failure;
+import io.backstay.client.run.RunClient;
 import io.backstay.client.volume.VolumeClient;
+import io.backstay.host.attach.Attachment;
+import io.backstay.host.attach.LocalAttachments;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.Compression;
 import io.backstay.model.Names;
@@ -18,10 +22,13 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.workflow.AddVolume;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.Place;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -35,6 +42,7 @@ import picocli.CommandLine.Parameters;
             + " code is 3. Repeat the command to add the rest.",
     footer = {
       "  backstay volume add vol0 --kind plain --device /srv/disk.img",
+      "  backstay volume add db --size 20G --attach",
       "  backstay volume add vol1 --kind logged --size 10G",
       "  backstay volume add vol2 --kind logged --size 10G --archive a0,a1 --release-on archive",
       "  backstay volume add vol3 --kind logged --size 10G --copies 2 --spread rack",
@@ -196,10 +204,16 @@ public final class AddVolumeCommand extends ShellCommand {
               + " Default: 5s. The archive lags by at most this interval plus the transfer time.")
   private String cutInterval;
 
+  @Option(
+      names = "--attach",
+      description =
+          "Also make the new logged volume available as /dev/backstay/NAME, and take its first backup. Needs root on the volume's host.")
+  private boolean attach;
+
   /** An existing disk can become either kind of volume, so the user must choose. */
   private VolumeKind kind() {
     if (kind != null) return kind;
-    if (sizeBytes != null) return VolumeKind.LOGGED;
+    if (sizeBytes != null || attach) return VolumeKind.LOGGED;
     throw new IllegalArgumentException(
         "add --kind plain if other programs write to the device, or --kind logged if Backstay"
             + " should serve it and back it up continuously");
@@ -214,9 +228,57 @@ public final class AddVolumeCommand extends ShellCommand {
           "--log cannot be used with several volumes: each" + " volume needs its own log");
     GroupFile group = shell.group();
     List<AddVolume.Input> inputs = volumes.stream().map(one -> input(group, wanted, one)).toList();
-    int exit = inputs.size() > 1 || !devices.isEmpty() ? addAll(inputs) : run(inputs.getFirst());
+    boolean isSeveral = inputs.size() > 1 || !devices.isEmpty();
+    if (attach && (isSeveral || wanted != VolumeKind.LOGGED))
+      throw new IllegalArgumentException("--attach takes a single logged volume");
+    int exit;
+    if (isSeveral) exit = addAll(inputs);
+    else if (attach) exit = addAndAttach(group, inputs.getFirst());
+    else exit = run(inputs.getFirst());
     RetentionText.tell(shell, volumes.stream().map(NewVolume::name).toList());
     return exit;
+  }
+
+  /** The result of {@code volume add --attach}. */
+  record AddedAndAttached(
+      AddVolume.Result added, AttachCommand.Attached attached, FullBackup.Result backup) {}
+
+  private int addAndAttach(GroupFile group, AddVolume.Input input)
+      throws RefusedException, IOException, InterruptedException {
+    String volume = input.volume();
+    shell.attachments().of(volume, expectedStorage(group, input)).requireAttachable();
+    RunPrinter printer = new RunPrinter(shell);
+    RunClient runs = shell.client().runs();
+    AddVolume.Result added = printer.follow(runs.start(input)).result();
+    tell(ResultTexts.text(added));
+    AttachCommand.Attached attached = AttachCommand.attach(shell, Attachment.withoutMount(volume));
+    tell(AttachCommand.text(attached));
+    FullBackup.Result backup =
+        printer.follow(runs.start(new FullBackup.Input(volume, null, null))).result();
+    print(new AddedAndAttached(added, attached, backup), _ -> ResultTexts.of(backup).orElseThrow());
+    return 0;
+  }
+
+  private void tell(String line) {
+    if (!shell.output().format().forMachines()) print(line, Function.identity());
+  }
+
+  /**
+   * The storage server that the volume will get, or another one on the same host.
+   *
+   * @throws RefusedException if that host is not this one
+   */
+  private static String expectedStorage(GroupFile group, AddVolume.Input input)
+      throws RefusedException {
+    if (input.storage() != null) return input.storage();
+    boolean isLocal =
+        Optional.ofNullable(input.device())
+            .flatMap(path -> Place.parse("device", path).node())
+            .stream()
+            .allMatch(group.node()::equals);
+    List<ServerRecord> local = group.servers(Role.STORAGE);
+    if (isLocal && !local.isEmpty()) return local.getFirst().name();
+    throw LocalAttachments.wrongHost("the volume would be on another host");
   }
 
   private AddVolume.Input input(GroupFile group, VolumeKind wanted, NewVolume volume) {

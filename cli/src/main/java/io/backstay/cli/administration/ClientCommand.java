@@ -10,6 +10,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
+import io.backstay.nbd.NbdClient;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.ClientFiles;
 import java.io.IOException;
@@ -19,7 +20,6 @@ import java.time.Instant;
 import java.time.Period;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -90,15 +90,15 @@ final class ClientCommand extends ShellCommand {
     }
     GroupFile group = shell.group();
     ClientFiles files = new ClientFiles(directory.toAbsolutePath().normalize());
-    Map<String, Optional<NbdAddress>> addresses = new LinkedHashMap<>();
+    List<Usable> usable = new ArrayList<>();
     Map<String, Long> born = new HashMap<>();
 
     for (String volume : volumes) {
       ProtectionRecord record = served(volume);
-      addresses.put(volume, NbdAddress.of(shell.layout(), record.storage()));
+      usable.add(new Usable(volume, uri(record, files)));
       born.put(volume, record.born().orElse(0L));
     }
-    Made made = made(files, addresses, issue(group, born, files));
+    Made made = made(files, usable, issue(group, born, files));
     shell.output().object(made, () -> text(made, files));
     return 0;
   }
@@ -128,11 +128,17 @@ final class ClientCommand extends ShellCommand {
     }
   }
 
-  private Made made(
-      ClientFiles files, Map<String, Optional<NbdAddress>> addresses, Instant validUntil) {
-    List<Usable> usable = new ArrayList<>();
-    addresses.forEach((volume, address) ->
-        usable.add(new Usable(volume, address.map(found -> found.uri(volume, files.directory())))));
+  /** The export name contains the content id, which only a serving storage server can tell. */
+  private Optional<String> uri(ProtectionRecord record, ClientFiles files)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());
+    if (address.isEmpty()) return Optional.empty();
+    Optional<String> served = shell.client().volumes().serving(record.volume(), null).nbdUri();
+    String export = served.map(NbdClient::exportName).orElse(record.volume());
+    return Optional.of(address.get().uri(export, files.directory()));
+  }
+
+  private Made made(ClientFiles files, List<Usable> usable, Instant validUntil) {
     return new Made(
         client,
         usable,

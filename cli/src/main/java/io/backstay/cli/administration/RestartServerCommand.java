@@ -3,6 +3,7 @@ package io.backstay.cli.administration;
 import io.backstay.cli.command.Confirmation;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
+import io.backstay.client.server.UsedDisks;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
@@ -22,7 +23,7 @@ import picocli.CommandLine.Parameters;
     description =
         "Restart servers on this host, one at a time. By default, restarts the servers whose"
             + " version differs from this command's, for example after an upgrade. Running"
-            + " operations resume afterwards. Clients of a storage server or an archive are"
+            + " operations resume afterwards, and attached volumes only pause. Other NBD clients are"
             + " disconnected for a few seconds, so the command asks for confirmation if any are"
             + " connected.",
     footer = {"  backstay server restart", "  backstay server restart a0 a1"})
@@ -53,7 +54,9 @@ public final class RestartServerCommand extends ShellCommand {
         file.servers().stream().filter(one -> wanted.contains(one.name())).toList();
     if (!yes)
       new Confirmation(shell)
-          .disconnect(client.servers().usedDisks(records), "restart " + String.join(", ", wanted));
+          .disconnect(
+              client.servers().usedDisks(records, UsedDisks.Outage.RESTART),
+              "restart " + String.join(", ", wanted));
     group.processes().restart(wanted, group.connection(), shell::note);
     print(new Restarted(wanted, Version.software()), RestartServerCommand::text);
     return 0;

@@ -140,6 +140,7 @@ public final class UpCommand extends ShellCommand {
             console.options(),
             pool.options());
     GroupFile file = shell.localGroup().up(options, replaced, shell::note);
+    shell.attachments().registerForShutdown();
     StatusReport report = shell.localGroup().client(file).status().report();
     double seconds = (shell.time().nanos() - begun) / 1e9;
     List<String> outdated = RestartServerCommand.outdatedHere(report, file);

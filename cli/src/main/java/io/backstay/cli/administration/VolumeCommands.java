@@ -8,10 +8,16 @@ import io.backstay.cli.terminal.Quantity;
 import io.backstay.cli.terminal.Sizes;
 import io.backstay.client.status.ServerDisk;
 import io.backstay.client.status.StatusReport;
+import io.backstay.client.volume.Serving;
 import io.backstay.client.volume.VolumeClient;
+import io.backstay.model.RefusedException;
+import io.backstay.nbd.NbdClient;
 import io.backstay.policy.VolumeSettings;
+import io.backstay.wire.AttachmentStatus;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -29,6 +35,8 @@ public final class VolumeCommands {
     CommandLine line =
         new CommandLine(new VolumeCommands())
             .addSubcommand(new AddVolumeCommand().in(shell))
+            .addSubcommand(new AttachCommand().in(shell))
+            .addSubcommand(new DetachCommand().in(shell))
             .addSubcommand(new ListVolumes().in(shell))
             .addSubcommand(new Show().in(shell))
             .addSubcommand(new SetVolumeCommand().in(shell))
@@ -72,7 +80,12 @@ public final class VolumeCommands {
           .proven()
           .ifPresent(time -> lines.add("  proven:   matched the source at " + Quantity.time(time)));
       lines.add("  device:   %s, read by %s".formatted(volume.device(), volume.storage()));
+      volume.attachment().ifPresent(device -> lines.add("  attached: " + text(device)));
       lines.add("  nbd:      " + volume.nbdUri().orElseGet(() -> notServed(volume)));
+      if (volume.attachment().isEmpty())
+        volume.nbdUri().ifPresent(uri -> lines.add("  qemu:     " + reconnectOptions(uri)));
+      if (!volume.clients().isEmpty())
+        lines.add("  clients:  " + String.join(", ", volume.clients()));
       for (StatusReport.Standby standby : volume.standbys())
         lines.add("  standby:  " + standby.words());
       lines.add("  log:      " + volume.log().map(LogText::text).orElse("none"));
@@ -86,6 +99,22 @@ public final class VolumeCommands {
               .points()
               .map(points -> PointCommands.table(points) + others(shown, points.size()))
               .orElse("no points: " + volume.primary() + " cannot be reached");
+    }
+
+    private static String text(AttachmentStatus status) {
+      if (status.device().isEmpty()) return status.path() + ", missing";
+      return "%s (%s%s), %s"
+          .formatted(
+              status.path(),
+              status.device().get(),
+              status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)) ? " on FUSE" : "",
+              status.users().isEmpty() ? "not in use" : String.join(", ", status.users()));
+    }
+
+    /** With a plain URI, QEMU reports I/O errors whenever the storage server restarts. */
+    private static String reconnectOptions(String uri) {
+      return "to survive restarts, use driver=nbd,export=%s,reconnect-delay=86400"
+          .formatted(NbdClient.exportName(uri));
     }
 
     private static String notServed(StatusReport.Volume volume) {
@@ -115,7 +144,7 @@ public final class VolumeCommands {
       name = "resize",
       description =
           "Enlarge a volume while it is in use. Volumes cannot shrink. If the data is on your"
-              + " own device, enlarge the device first. Existing points keep their size.",
+              + " own device, enlarge the device first. Existing points keep their size. An attached device grows at once; other NBD clients must reconnect.",
       footer = "  backstay volume resize vol0 --size 20G")
   public static final class Resize extends VolumeCommand {
     @Option(
@@ -129,7 +158,28 @@ public final class VolumeCommands {
     @Override
     public Integer call() throws Exception {
       var input = new io.backstay.workflow.Resize.Input(volume, sizeBytes);
-      return run(input);
+      int exit = run(input);
+      if (exit == 0) explain();
+      return exit;
+    }
+
+    private void explain() throws InterruptedException {
+      Serving serving;
+      try {
+        serving = shell.client().volumes().serving(volume, null);
+      } catch (RefusedException | IOException e) {
+        return; // It is a plain volume, or its server has just stopped. The resize has succeeded.
+      }
+      serving
+          .attachment()
+          .ifPresent(device ->
+              shell.note(
+                  "now enlarge the file system on %s, with resize2fs or xfs_growfs"
+                      .formatted(device.path())));
+      if (!serving.nbdClients().isEmpty())
+        shell.note(
+            "these clients see the new size only after they reconnect: "
+                + String.join(", ", serving.nbdClients()));
     }
   }
 }

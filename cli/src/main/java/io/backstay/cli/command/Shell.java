@@ -4,7 +4,9 @@ import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.terminal.Quantity;
 import io.backstay.client.GroupClient;
+import io.backstay.device.Tools;
 import io.backstay.host.LocalGroup;
+import io.backstay.host.attach.LocalAttachments;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
@@ -179,6 +181,11 @@ public final class Shell {
    */
   public GroupClient client() throws RefusedException, IOException {
     return localGroup().client();
+  }
+
+  /** The group's attached volumes on this host, whether or not the group is running. */
+  public LocalAttachments attachments() throws RefusedException, IOException {
+    return new LocalAttachments(layout(), localGroup().read(), new Tools(path()), time);
   }
 
   /** Called when a command has ended. */

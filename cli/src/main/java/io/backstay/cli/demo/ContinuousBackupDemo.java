@@ -68,7 +68,7 @@ record ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFiles files) {
         "--cut-interval",
         "1s");
     demo.narration().detail("copying the disk to this volume, over NBD");
-    ImageMirror mirror = new ImageMirror(disk, VOLUME, status().path("nbdUri").asText());
+    ImageMirror mirror = new ImageMirror(disk, status().path("nbdUri").asText());
     mirror.sync();
     demo.command("backup", "full", VOLUME);
     demo.narration().detail("from now on, every write is backed up");

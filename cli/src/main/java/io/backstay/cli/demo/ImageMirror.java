@@ -9,15 +9,13 @@ import java.util.zip.CRC32;
 /** Copies the changes of a local image to a logged volume, which must initially be all zeroes. */
 final class ImageMirror {
   private final DiskImage image;
-  private final String volume;
   private final String nbdUri;
 
   /** The checksums of the volume's chunks that contain data, by offset. */
   private Map<Long, Long> checksums = Map.of();
 
-  ImageMirror(DiskImage image, String volume, String nbdUri) {
+  ImageMirror(DiskImage image, String nbdUri) {
     this.image = image;
-    this.volume = volume;
     this.nbdUri = nbdUri;
   }
 
@@ -25,7 +23,7 @@ final class ImageMirror {
   void sync() throws IOException {
     Map<Long, Long> current = new HashMap<>();
     byte[] bytes = new byte[DiskImage.CHUNK_BYTES];
-    try (NbdClient client = NbdClient.connect(NbdClient.address(nbdUri), volume)) {
+    try (NbdClient client = NbdClient.connect(nbdUri)) {
       image.forEachDataChunk((offset, chunk) -> {
         chunk.get(bytes);
         // CRC32C would miss changes to ext4's superblock, which ends in its own CRC32C.

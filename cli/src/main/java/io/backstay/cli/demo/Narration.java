@@ -98,9 +98,10 @@ final class Narration {
           backstay volume add data --kind plain --device /path/to/disk.img
           backstay backup full data
           backstay policy add hourly --volumes data --every 1h --keep 14d
-        For continuous backup, add a logged volume, and mount it as docs/backing-up.md describes:
-          backstay volume add live --kind logged --size 10G
-          backstay backup full live
+        For continuous backup, as root, add a logged volume and mount it:
+          backstay volume add live --size 10G --attach
+          mkfs.ext4 /dev/backstay/live
+          backstay volume attach live --mount /mnt/live
         """);
     to.flush();
   }

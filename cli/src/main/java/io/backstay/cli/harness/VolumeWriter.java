@@ -3,9 +3,9 @@ package io.backstay.cli.harness;
 import io.backstay.cli.harness.SteadyClient.Write;
 import io.backstay.nbd.NbdClient;
 import io.backstay.seam.Time;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.SocketAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
@@ -33,7 +33,6 @@ public final class VolumeWriter implements AutoCloseable {
   private static final int FLUSH_EACH = 16;
   private static final int COPY_BYTES = 1 << 20;
 
-  private final String volume;
   private final int sectors;
   private final Time time;
   private final RandomGenerator random;
@@ -44,7 +43,6 @@ public final class VolumeWriter implements AutoCloseable {
    * @param sizeBytes size of the volume, which must be empty
    */
   public VolumeWriter(String volume, long sizeBytes, RandomGenerator random, Time time) {
-    this.volume = volume;
     this.sectors = Math.toIntExact(sizeBytes / SECTOR);
     this.random = random;
     this.time = time;
@@ -75,12 +73,15 @@ public final class VolumeWriter implements AutoCloseable {
     return content;
   }
 
-  /** Looks up the volume's address on a storage server. It may change when the host restarts. */
+  /** Looks up the volume's NBD URI on a storage server. It may change when the host restarts. */
   public interface Address {
-    SocketAddress find() throws IOException;
+    String find() throws IOException;
+
+    /** Called if the server refused the export name, as it does after an in-place restore. */
+    default void refused() throws IOException, InterruptedException {}
   }
 
-  private final class Storage {
+  private static final class Storage {
     private final Address address;
     private volatile Optional<NbdClient> connection = Optional.empty();
 
@@ -88,8 +89,13 @@ public final class VolumeWriter implements AutoCloseable {
       this.address = address;
     }
 
-    NbdClient connected() throws IOException {
-      if (connection.isEmpty()) connection = Optional.of(NbdClient.connect(address.find(), volume));
+    NbdClient connected() throws IOException, InterruptedException {
+      try {
+        if (connection.isEmpty()) connection = Optional.of(NbdClient.connect(address.find()));
+      } catch (EOFException e) {
+        address.refused();
+        throw e;
+      }
       return connection.get();
     }
 

@@ -4,11 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.nbd.NbdClient;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -43,18 +41,42 @@ public class WrittenVolume implements AutoCloseable {
 
   /** Makes the client write to this storage server as well. */
   public void join(String storage) throws IOException, InterruptedException, RefusedException {
-    SocketAddress address = address(storage);
-    writer.join(storage, () -> address);
+    writer.join(storage, new CurrentAddress(storage));
   }
 
-  /** The volume's address on this storage server. */
-  public SocketAddress address(String storage) throws RefusedException {
+  /** The writer caches no data, so it may continue on a restored volume. */
+  private final class CurrentAddress implements VolumeWriter.Address {
+    private final String storage;
+    private String uri;
+
+    CurrentAddress(String storage) throws RefusedException {
+      this.storage = storage;
+      this.uri = address(storage);
+    }
+
+    @Override
+    public String find() {
+      return uri;
+    }
+
+    @Override
+    public void refused() throws IOException {
+      try {
+        String current = address(storage);
+        if (current.startsWith("nbd")) uri = current;
+      } catch (RefusedException | IllegalArgumentException e) {
+        throw new IOException("cannot look up the address of " + name, e);
+      }
+    }
+  }
+
+  /** The volume's NBD URI on this storage server. */
+  public String address(String storage) throws RefusedException {
     JsonNode shown = show();
     List<JsonNode> places = new ArrayList<>(List.of(shown));
     shown.path("standbys").forEach(places::add);
     for (JsonNode place : places)
-      if (place.path("storage").asText().equals(storage))
-        return NbdClient.address(place.path("nbdUri").asText());
+      if (place.path("storage").asText().equals(storage)) return place.path("nbdUri").asText();
     throw new IllegalArgumentException("%s does not serve %s".formatted(storage, name));
   }
 

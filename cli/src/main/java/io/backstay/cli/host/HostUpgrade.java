@@ -91,7 +91,7 @@ final class HostUpgrade extends ShellCommand {
                 all.stream().anyMatch(one -> one.name().equals(server.name()) && isOutdated(one)))
             .toList();
     List<String> names = outdated.stream().map(ServerRecord::name).toList();
-    UsedDisks used = client.servers().usedDisks(outdated);
+    UsedDisks used = client.servers().usedDisks(outdated, UsedDisks.Outage.RESTART);
     if (!dryRun) {
       if (!yes) new Confirmation(shell).disconnect(used, "upgrade " + group.node());
       local.up(

@@ -1,6 +1,7 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.Confirmation;
+import io.backstay.cli.command.OwnMount;
 import io.backstay.cli.command.ResultTexts;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPath;
@@ -13,6 +14,7 @@ import io.backstay.client.point.DirectRestore;
 import io.backstay.client.point.InPlaceEffect;
 import io.backstay.client.point.RestoreEffect;
 import io.backstay.client.run.Completed;
+import io.backstay.host.attach.LocalAttachment;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
@@ -25,6 +27,7 @@ import io.backstay.workflow.RestoreSource;
 import io.backstay.workflow.WhichPoint;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -38,7 +41,7 @@ import picocli.CommandLine.Option;
       "The target must be empty, unless you specify --overwrite.",
       "With --in-place, the point is restored into the volume itself, after data loss or to"
           + " undo a mistake. The volume is not served during the restore. The command is refused"
-          + " while an NBD client is connected."
+          + " while an NBD client is connected or the attached device is in use. On the volume's host, a mount made by 'volume attach --mount' is unmounted and mounted again."
     },
     footer = {
       "  backstay restore vol0 --to /srv/restored.img --dry-run",
@@ -231,8 +234,12 @@ public final class RestoreCommand extends VolumeCommand {
     if (overwrite || rateLimit != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
     RestoreSource.Input input = inPlaceInput(which, archive);
+    Optional<LocalAttachment> attachment = shell.attachments().find(volume);
+    Optional<Path> mounted =
+        attachment.isPresent() ? attachment.get().ownMount() : Optional.empty();
     if (dryRun || !yes) {
-      InPlaceEffect effect = shell.client().points().previewRestore(input);
+      InPlaceEffect effect =
+          shell.client().points().previewRestore(input, mounted.map(Path::toString));
       if (dryRun) {
         print(effect, RestoreText::of);
         return 0;
@@ -244,7 +251,25 @@ public final class RestoreCommand extends VolumeCommand {
       // for it.
       if (effect.away().isPresent()) input = inPlaceInput(which, effect.archive());
     }
-    return run(input, RunPrinter.Stay.of(detach));
+    return mounted.isPresent()
+        ? runUnmounted(input, attachment.get())
+        : run(input, RunPrinter.Stay.of(detach));
+  }
+
+  /** The storage server mounts the restored volume by itself, even if this command has exited. */
+  private int runUnmounted(RestoreSource.Input input, LocalAttachment attachment)
+      throws RefusedException, IOException, InterruptedException {
+    OwnMount.requireResponsive(shell, volume);
+    attachment.release();
+    int exit;
+    try {
+      exit = run(input, RunPrinter.Stay.of(detach));
+    } catch (RefusedException e) {
+      attachment.remount(); // Unless data was overwritten, the old device still exists.
+      throw e;
+    }
+    if (!detach) attachment.remount();
+    return exit;
   }
 
   private RestoreSource.Input inPlaceInput(WhichPoint which, String from) {

@@ -60,6 +60,10 @@ final class RestoreText {
     effect.away().ifPresent(away -> lines.add("           " + PointSource.words(away)));
     lines.add("  data at %s:%s is REPLACED".formatted(effect.storage(), effect.device()));
     lines.add(present(effect));
+    effect
+        .remounted()
+        .ifPresent(
+            point -> lines.add("  mount:   %s is unmounted during the restore".formatted(point)));
     lines.addAll(DryRun.lines(effect.obstacles()));
     return String.join(System.lineSeparator(), lines);
   }

@@ -14,6 +14,7 @@ import io.backstay.device.LinuxDevices;
 import io.backstay.device.LinuxMounts;
 import io.backstay.device.LinuxSharedMemories;
 import io.backstay.device.Tools;
+import io.backstay.host.attach.DeviceController;
 import io.backstay.host.failure.OwnFailures;
 import io.backstay.host.failure.SimulatedFailures;
 import io.backstay.host.file.GuestFileSystems;
@@ -30,7 +31,6 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.UnixDoor;
-import io.backstay.nbd.VolumeDoor;
 import io.backstay.proxy.ProxyService;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
@@ -177,10 +177,12 @@ public final class RoleProcess {
         new Hypervisor.Server(
             config.name(), Path.of(config.directory()), process.servers(), process.authority());
     Hypervisor machines = new Hypervisor(self, files(), tools(), time);
+    UnixDoor door = door(process);
     return new StorageService(
         parts(process, directory, machines.devices()),
         LinuxSharedMemories.ofThisMachine(),
-        door(process),
+        door,
+        new DeviceController(Path.of(config.directory()), door, tools(), time),
         machines);
   }
 
@@ -212,7 +214,7 @@ public final class RoleProcess {
     return new Tools(System.getenv().getOrDefault("PATH", ""));
   }
 
-  private VolumeDoor door(ServerProcess process) throws IOException {
+  private UnixDoor door(ServerProcess process) throws IOException {
     UnixDoor door =
         new UnixDoor(
             Path.of(config.directory(), SOCKETS),

@@ -13,7 +13,6 @@ import io.backstay.nbd.NbdClient;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -42,7 +41,7 @@ final class TrainingLog {
     long epoch = group.add(record(storage, archive.name()));
     Work backup = new Work.FullBackup(archive.name(), archive.address(), 0);
     group.carryOut(storage, NAME, "backup", epoch, backup);
-    try (NbdClient client = NbdClient.connect(socket(storage), NAME)) {
+    try (NbdClient client = NbdClient.connect(uri(storage))) {
       writeAndRead(client);
     }
     Reply reply = group.ask(storage, new Command.TakeSnapshot(NAME, Optional.empty()));
@@ -65,12 +64,11 @@ final class TrainingLog {
     }
   }
 
-  private SocketAddress socket(String storage)
-      throws IOException, InterruptedException, RefusedException {
+  private String uri(String storage) throws IOException, InterruptedException, RefusedException {
     if (group.ask(storage, new Command.ListVolumes()) instanceof Reply.Volumes all)
       for (Reply.VolumeFacts volume : all.volumes())
         if (volume.volume().equals(NAME) && volume.log().isPresent())
-          return NbdClient.address(volume.log().get().nbdUri());
+          return volume.log().get().nbdUri();
     throw new IOException("the training run's logged volume is not served");
   }
 

@@ -63,6 +63,8 @@ class CheckTest {
         usual.sizeBytes(),
         usual.state(),
         usual.nbdUri(),
+        usual.attachment(),
+        usual.clients(),
         usual.log(),
         usual.newestRestorable(),
         usual.upToDateAt(),

@@ -110,6 +110,8 @@ class StatusTextTest {
         "TARGET",
         Optional.of("nbd+unix:///vol0"),
         Optional.empty(),
+        List.of(),
+        Optional.empty(),
         archive == State.UP ? GID : Optional.empty(),
         T,
         archive == State.UP ? Optional.of(3L) : Optional.empty(),

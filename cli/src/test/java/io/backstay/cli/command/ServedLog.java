@@ -26,6 +26,7 @@ public final class ServedLog {
         Optional.empty(),
         Optional.empty(),
         List.of(clients),
+        Optional.empty(),
         Optional.empty());
   }
 }

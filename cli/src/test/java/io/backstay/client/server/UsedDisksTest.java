@@ -99,8 +99,8 @@ class UsedDisksTest {
     replies.put("a0", archive);
     return UsedDisks.at(
         answering(replies),
-        List.of(
-            server("c0", Role.CATALOG), server("s0", Role.STORAGE), server("a0", Role.ARCHIVE)));
+        List.of(server("c0", Role.CATALOG), server("s0", Role.STORAGE), server("a0", Role.ARCHIVE)),
+        UsedDisks.Outage.STOP);
   }
 
   private static Refusal refusal(UsedDisks disks) {

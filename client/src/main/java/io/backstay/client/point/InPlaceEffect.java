@@ -34,6 +34,7 @@ import java.util.Optional;
  * @param upToDate writes after this time are not yet in any point
  * @param obstacles reasons why the restore would be refused now
  * @param away the primary archive, if it is unreachable and may have a later point
+ * @param remounted the mount point that the command unmounts first, and mounts again afterwards
  */
 public record InPlaceEffect(
     String volume,
@@ -47,16 +48,25 @@ public record InPlaceEffect(
     Instant upToDate,
     boolean discard,
     List<Refusal> obstacles,
-    Optional<String> away) {
+    Optional<String> away,
+    Optional<String> remounted) {
   /** Only queries servers; changes nothing. */
   static InPlaceEffect of(
-      Servers servers, String volume, WhichPoint which, String archive, boolean discard)
+      Servers servers,
+      String volume,
+      WhichPoint which,
+      String archive,
+      boolean discard,
+      Optional<String> remounted)
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = VolumeRecords.find(servers, volume);
     DryRunObstacles obstacles = new DryRunObstacles();
     obstacles.check(
         () -> RestoreInPlace.requireNoStandby(record, standby -> isLost(servers, standby, volume)));
-    obstacles.check(() -> ConnectedClients.requireNone(servers, record.storage(), volume));
+    if (remounted.isPresent())
+      obstacles.check(
+          () -> ConnectedClients.requireNoNbdClients(servers, record.storage(), volume));
+    else obstacles.check(() -> ConnectedClients.requireNone(servers, record.storage(), volume));
     FoundPoint found = FoundPoint.of(servers, record, which, archive);
     return new InPlaceEffect(
         volume,
@@ -73,7 +83,8 @@ public record InPlaceEffect(
             .unchangedUntil(),
         discard,
         obstacles.found(),
-        found.source().away());
+        found.source().away(),
+        remounted);
   }
 
   private static Optional<Boolean> keepsPresent(Servers servers, ProtectionRecord record)

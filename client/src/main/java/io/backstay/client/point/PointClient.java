@@ -143,9 +143,24 @@ public final class PointClient {
   /** Which point would replace the content of the volume, and what would be lost. */
   public InPlaceEffect previewRestore(RestoreSource.Input input)
       throws RefusedException, IOException, InterruptedException {
+    return previewRestore(input, Optional.empty());
+  }
+
+  /**
+   * Like {@link #previewRestore(RestoreSource.Input)}.
+   *
+   * @param remounted a mount of the volume that is no obstacle, because the caller will unmount it
+   */
+  public InPlaceEffect previewRestore(RestoreSource.Input input, Optional<String> remounted)
+      throws RefusedException, IOException, InterruptedException {
     WhichPoint which = new WhichPoint(input.gid(), input.at(), input.label(), input.maxGap());
     return InPlaceEffect.of(
-        servers, input.volume(), which, input.archive(), Boolean.TRUE.equals(input.discard()));
+        servers,
+        input.volume(),
+        which,
+        input.archive(),
+        Boolean.TRUE.equals(input.discard()),
+        remounted);
   }
 
   /**

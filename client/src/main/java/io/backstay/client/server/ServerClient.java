@@ -142,8 +142,9 @@ public final class ServerClient {
   }
 
   /** The volumes and exports of these servers that NBD clients are using. */
-  public UsedDisks usedDisks(Collection<ServerRecord> where) throws InterruptedException {
-    return UsedDisks.at(servers, where);
+  public UsedDisks usedDisks(Collection<ServerRecord> where, UsedDisks.Outage outage)
+      throws InterruptedException {
+    return UsedDisks.at(servers, where, outage);
   }
 
   /**

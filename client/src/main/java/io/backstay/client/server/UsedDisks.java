@@ -3,6 +3,7 @@ package io.backstay.client.server;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Command;
 import io.backstay.wire.ExportFacts;
 import io.backstay.wire.NobodyListensException;
@@ -22,13 +23,20 @@ import java.util.Optional;
  */
 public record UsedDisks(List<String> lines) {
 
-  /** Asks these servers which disks are in use by clients. */
-  public static UsedDisks at(Servers servers, Collection<ServerRecord> where)
+  /** How long the servers will be unavailable. */
+  public enum Outage {
+    /** A few seconds, which attached devices ride out. */
+    RESTART,
+    STOP
+  }
+
+  /** Asks these servers which disks the outage would affect. */
+  public static UsedDisks at(Servers servers, Collection<ServerRecord> where, Outage outage)
       throws InterruptedException {
     List<String> lines = new ArrayList<>();
     for (ServerRecord server : where) {
       try {
-        if (server.role() == Role.STORAGE) lines.addAll(volumes(servers, server.name()));
+        if (server.role() == Role.STORAGE) lines.addAll(volumes(servers, server.name(), outage));
         if (server.role() == Role.ARCHIVE) lines.addAll(exports(servers, server.name()));
       } catch (IOException | RefusedException e) {
         if (!NobodyListensException.isCauseOf(e))
@@ -49,19 +57,27 @@ public record UsedDisks(List<String> lines) {
     return new UsedDisks(clients.isEmpty() ? List.of() : List.of(line(disk, clients)));
   }
 
+  /** Describes a logged volume, as its storage server has reported it. */
+  public static UsedDisks of(Reply.VolumeFacts volume, Outage outage) {
+    List<String> lines = new ArrayList<>(of(volume.volume(), volume.clients()).lines());
+    if (outage == Outage.STOP)
+      volume
+          .attachment()
+          .flatMap(AttachmentStatus::usage)
+          .ifPresent(usage ->
+              lines.add(usage + "; its requests will wait until the volume is served again"));
+    return new UsedDisks(lines);
+  }
+
   private static String line(String disk, List<String> clients) {
     return "%s is in use by %s".formatted(disk, String.join(", ", clients));
   }
 
-  private static List<String> volumes(Servers servers, String storage)
+  private static List<String> volumes(Servers servers, String storage, Outage outage)
       throws IOException, InterruptedException, RefusedException {
     List<Reply.VolumeFacts> volumes =
         servers.ask(storage, new Command.ListVolumes(), Reply.Volumes.class).volumes();
-    return volumes.stream()
-        .flatMap(volume ->
-            volume.log().stream()
-                .flatMap(log -> of(volume.volume(), log.clients()).lines().stream()))
-        .toList();
+    return volumes.stream().flatMap(volume -> of(volume, outage).lines().stream()).toList();
   }
 
   private static List<String> exports(Servers servers, String archive)

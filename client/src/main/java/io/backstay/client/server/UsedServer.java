@@ -62,8 +62,7 @@ final class UsedServer {
     if (!(reply instanceof Reply.Volumes(List<Reply.VolumeFacts> volumes, _))) return;
     Set<String> known = servers.catalog().volumes().keySet();
     for (Reply.VolumeFacts volume : volumes) {
-      if (known.contains(volume.volume()) || volume.log().isEmpty()) continue;
-      ConnectedClients.requireNone(volume.volume(), volume.log().get().clients());
+      if (!known.contains(volume.volume())) ConnectedClients.requireNone(volume);
     }
   }
 }

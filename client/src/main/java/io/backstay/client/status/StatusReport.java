@@ -6,6 +6,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
+import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.CatalogFacts;
 import io.backstay.wire.Crashes;
 import io.backstay.wire.NewCopyFacts;
@@ -220,6 +221,8 @@ public record StatusReport(
    * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for
    *     a VM disk that needs no new points
    * @param nbdUri present for a logged volume while it is served
+   * @param attachment present if the volume is a block device on its storage server's host
+   * @param clients the connected NBD clients, apart from that device
    * @param log present whenever {@code nbdUri} is
    * @param newestRestorable newest point at the primary archive; empty if there is none, or if the
    *     archive did not respond (see {@code trouble})
@@ -240,6 +243,8 @@ public record StatusReport(
       long sizeBytes,
       String state,
       Optional<String> nbdUri,
+      Optional<AttachmentStatus> attachment,
+      List<String> clients,
       Optional<Log> log,
       Optional<Newest> newestRestorable,
       Optional<Instant> upToDateAt,

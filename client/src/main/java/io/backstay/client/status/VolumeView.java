@@ -44,6 +44,8 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
                     : facts.state())
             .orElse(StatusReport.State.UNKNOWN.name()),
         log.map(Reply.LogFacts::nbdUri),
+        source.flatMap(Reply.VolumeFacts::attachment),
+        log.map(Reply.LogFacts::clients).orElse(List.of()),
         log.map(StatusReport.Log::of),
         primary.newestRestorable(),
         primary.upToDateAt(),

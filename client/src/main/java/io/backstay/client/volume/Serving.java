@@ -7,6 +7,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.VolumeKind;
+import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
@@ -20,6 +21,7 @@ public final class Serving {
   private final Servers servers;
   private final String volume;
   private final String storage;
+  private final Reply.VolumeFacts facts;
   private final Optional<Reply.LogFacts> log;
 
   /**
@@ -35,12 +37,33 @@ public final class Serving {
           Refusal.of(RefusalCode.NEEDS_LOG, "Backstay does not serve plain volumes")
               .attempted("change how %s is served".formatted(volume)));
     this.storage = storage(record, named);
-    this.log = send(new Command.ListVolumes()).log();
+    this.facts = send(new Command.ListVolumes(volume));
+    this.log = facts.log();
   }
 
-  /** The NBD clients that {@link #stop} would disconnect. */
+  /** Empty if the volume is not being served. */
+  public Optional<String> nbdUri() {
+    return log.map(Reply.LogFacts::nbdUri);
+  }
+
+  /** The connected clients, apart from the attached device. */
+  public List<String> nbdClients() {
+    return facts.clients();
+  }
+
+  /** Empty if the volume is not attached. */
+  public Optional<AttachmentStatus> attachment() {
+    return facts.attachment();
+  }
+
+  /** Makes the server create the block device that has been configured on its host. */
+  public void attach() throws RefusedException, IOException, InterruptedException {
+    send(new Command.AttachVolume(volume));
+  }
+
+  /** The NBD clients that {@link #stop} would disconnect, and the users of the device. */
   public UsedDisks clients() {
-    return UsedDisks.of(volume, log.map(Reply.LogFacts::clients).orElse(List.of()));
+    return UsedDisks.of(facts, UsedDisks.Outage.STOP);
   }
 
   public Served stop() throws RefusedException, IOException, InterruptedException {

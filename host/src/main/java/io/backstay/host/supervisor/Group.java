@@ -4,6 +4,8 @@ import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.client.status.SimulatedFailure;
 import io.backstay.device.SmallFile;
+import io.backstay.device.Tools;
+import io.backstay.host.attach.LocalAttachments;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFiles;
 import io.backstay.host.group.GroupOptions;
@@ -17,6 +19,7 @@ import io.backstay.host.group.OwnDirectory;
 import io.backstay.host.group.Roster;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.Setup;
+import io.backstay.host.group.SystemdSlices;
 import io.backstay.host.group.TemporalServer;
 import io.backstay.model.NodeList;
 import io.backstay.model.Refusal;
@@ -123,7 +126,13 @@ public final class Group {
       new MachineCertificates(layout, group).requireValid(time.now());
       new LostCatalog(layout, group).prepare();
       Optional<LostCatalog.Lost> lost = new LostCatalog(layout, group).look();
-      if (lost.isPresent()) throw new RefusedException(lost.get().why());
+      if (lost.isPresent()) {
+        // Applications need their disks even without a catalog, which the supervisor leaves
+        // stopped.
+        if (new LocalAttachments(layout, group, new Tools(""), time).exist())
+          startSupervisor(options.onlyWhile(), say);
+        throw new RefusedException(lost.get().why());
+      }
       requireNotReplaced(group, opening);
       // A Temporal server with no recorded build is left over from a deleted group directory, and
       // may exit at any moment.

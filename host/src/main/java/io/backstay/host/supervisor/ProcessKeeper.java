@@ -1,11 +1,14 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.client.status.SimulatedFailure;
+import io.backstay.device.MemoryPressure;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.Launch;
 import io.backstay.host.group.Layout;
 import io.backstay.host.group.Member;
 import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.SystemdSlices;
+import io.backstay.model.Role;
 import io.backstay.seam.Time;
 import io.backstay.wire.Crashes;
 import java.io.IOException;
@@ -151,6 +154,11 @@ final class ProcessKeeper {
     return running.isPresent();
   }
 
+  private boolean isStorage() {
+    return user.group().servers(Role.STORAGE).stream()
+        .anyMatch(server -> server.name().equals(member.name()));
+  }
+
   private void start() throws InterruptedException {
     try {
       preparation.make(backoff.isHopeless());
@@ -160,11 +168,13 @@ final class ProcessKeeper {
       // If the process keeps failing to start, systemd may be the cause, so try without a slice.
       // A process that keeps getting killed stays in its slice, so that its limits still apply.
       boolean withoutSlice = backoff.isHopeless() && failedToStart;
-      Process process =
-          launch.startDetached(
-              withoutSlice ? command : slices.start(member.name(), command),
-              layout.directory(),
-              layout.printed(member.name()));
+      MemoryPressure.Starter starter =
+          () ->
+              launch.startDetached(
+                  withoutSlice ? command : slices.start(member.name(), command),
+                  layout.directory(),
+                  layout.printed(member.name()));
+      Process process = isStorage() ? MemoryPressure.startIoFlusher(starter) : starter.start();
       child = Optional.of(process);
       running = processes.record(member.name(), process.pid());
       LOG.info("{} started (pid {})", member.name(), process.pid());

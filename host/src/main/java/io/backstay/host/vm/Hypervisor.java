@@ -2,6 +2,7 @@ package io.backstay.host.vm;
 
 import io.backstay.device.Tools;
 import io.backstay.host.hook.Hooks;
+import io.backstay.host.lvm.LvmSnapshots;
 import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineVolumes;
 import io.backstay.model.ProtectionRecord;
@@ -56,6 +57,8 @@ public final class Hypervisor implements MachineHost {
   private final Inventory inventory;
   private final Restores restores;
   private final Devices devices;
+  private final LvmSnapshots snapshots;
+  private final Time time;
   private volatile Supplier<List<ProtectionRecord>> own = List::of;
 
   /**
@@ -71,7 +74,10 @@ public final class Hypervisor implements MachineHost {
     this.inventory = new Inventory(libvirt, settings, time);
     this.restores = new Restores(new Restores.Ground(self, libvirt, settings, directory, time));
     Cuts cuts = new Cuts(libvirt, settings, files, hooks, time, owner);
-    this.devices = new VmDevices(files, libvirt, hooks, cuts, inventory, this::isApproved);
+    this.time = time;
+    this.snapshots = new LvmSnapshots(owner, files, tools, time);
+    this.devices =
+        new VmDevices(files, libvirt, hooks, cuts, snapshots, inventory, this::isApproved);
   }
 
   /** The host's files and devices, and the disks of its VMs under paths such as /vm:UUID/vda. */
@@ -83,6 +89,8 @@ public final class Hypervisor implements MachineHost {
   public void start(Supplier<List<ProtectionRecord>> records) throws IOException {
     own = records;
     restores.resume();
+    List<String> sources = records.get().stream().map(ProtectionRecord::device).toList();
+    time.fork("remove leftover snapshots", () -> snapshots.removeLeftovers(sources));
   }
 
   @Override

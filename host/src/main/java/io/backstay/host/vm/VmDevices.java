@@ -1,6 +1,7 @@
 package io.backstay.host.vm;
 
 import io.backstay.host.hook.Hooks;
+import io.backstay.host.lvm.LvmSnapshots;
 import io.backstay.model.VmDisk;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.ChangeStamp;
@@ -9,6 +10,7 @@ import io.backstay.seam.DeviceStack;
 import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.UnusablePathException;
+import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -25,6 +27,7 @@ final class VmDevices implements Devices {
   private final Hooks hooks;
   private final Libvirt libvirt;
   private final Cuts cuts;
+  private final LvmSnapshots snapshots;
   private final Inventory inventory;
   private final Approvals approvals;
 
@@ -42,12 +45,14 @@ final class VmDevices implements Devices {
       Libvirt libvirt,
       Hooks hooks,
       Cuts cuts,
+      LvmSnapshots snapshots,
       Inventory inventory,
       Approvals approvals) {
     this.files = files;
     this.hooks = hooks;
     this.libvirt = libvirt;
     this.cuts = cuts;
+    this.snapshots = snapshots;
     this.inventory = inventory;
     this.approvals = approvals;
   }
@@ -80,8 +85,52 @@ final class VmDevices implements Devices {
   @Override
   public Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
     Optional<VmDisk> disk = VmDisk.at(path);
-    if (disk.isEmpty()) return files.freeze(path, together);
-    return Optional.of(cuts.freeze(disk.get(), disk.get().targetsIn(together)));
+    if (disk.isPresent())
+      return Optional.of(cuts.freeze(disk.get(), disk.get().targetsIn(together)));
+    Optional<BlockDevice> snapshot = snapshots.take(path);
+    return snapshot.isPresent() ? Optional.of(snapshot::get) : files.freeze(path, together);
+  }
+
+  @Override
+  public Optional<String> configuredUser(String path) throws IOException, InterruptedException {
+    DeviceStack disk = files.stack(path);
+    for (String source : fstabSources())
+      if (sharesBytes(disk, source)) return Optional.of("/etc/fstab mounts " + source);
+    for (VirtualMachine machine : definedMachines())
+      for (VirtualMachine.Disk used : machine.disks())
+        if (used.source().filter(source -> sharesBytes(disk, source)).isPresent())
+          return Optional.of(
+              "it is disk %s of the virtual machine %s".formatted(used.target(), machine.name()));
+    return Optional.empty();
+  }
+
+  /** With UUIDs and labels resolved. findmnt fails if the file has no entries. */
+  private List<String> fstabSources() throws InterruptedException {
+    try {
+      String table =
+          libvirt.tools().run("findmnt", "--fstab", "--evaluate", "--json", "--output=SOURCE");
+      return Cbor.json().readTree(table).findValuesAsText("source");
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  /** Many hosts have virsh, but no running libvirt. */
+  private List<VirtualMachine> definedMachines() throws InterruptedException {
+    if (!libvirt.tools().has(Libvirt.PROGRAM)) return List.of();
+    try {
+      return inventory.fresh().stream().map(Inventory.Seen::machine).toList();
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+
+  private boolean sharesBytes(DeviceStack disk, String other) {
+    try {
+      return other.startsWith("/") && disk.overlaps(files.stack(other));
+    } catch (IOException e) {
+      return false; // A path that cannot be examined does not lead to this disk.
+    }
   }
 
   @Override

@@ -31,6 +31,13 @@ public final class AppliedLog {
     return Opening.states(parts).load().map(LogState::closed).orElse(isGone(parts.directory()));
   }
 
+  /** Whether the volume has been served, and was then stopped cleanly or its host rebooted. */
+  public static boolean wasReleased(VolumeParts parts) throws IOException {
+    Optional<LogState> state = Opening.states(parts).load();
+    return state.isPresent()
+        && (state.get().closed() || !state.get().bootId().equals(parts.memories().bootId()));
+  }
+
   /** Whether the log device contains this volume's log, even if other files are lost. */
   public static boolean isOfVolume(VolumeParts parts) throws IOException {
     return stored(parts)

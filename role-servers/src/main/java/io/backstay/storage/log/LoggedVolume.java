@@ -132,6 +132,14 @@ public final class LoggedVolume implements Export {
   }
 
   /**
+   * Prepares for disconnecting the clients. Writes no longer wait for space in the log; their
+   * clients must send them again when the volume is back.
+   */
+  public void drain() {
+    tail.drain();
+  }
+
+  /**
    * Stops cleanly: all data is durable on the data device, and the memory of the tail is released.
    * New requests get an error.
    *

@@ -4,6 +4,7 @@ import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.Export.Answer;
 import io.backstay.seam.Guard;
+import io.backstay.seam.NoSpaceException;
 import io.backstay.seam.Time;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
@@ -37,7 +38,8 @@ import java.util.function.Supplier;
  * data device. Log that is not durable is never on the data device (rule L4).
  *
  * <p>If there is no space in memory or in the ring, requests wait in order. If the log or the data
- * device fails, all waiting and new requests get an error, and nothing more is written.
+ * device fails, all waiting and new requests get an error, and nothing more is written. If the
+ * device is merely full, or the volume is closing, clients are told to send their requests again.
  *
  * <p>One lock guards everything. It is held for at most one data copy, and never while responding
  * to a request.
@@ -62,6 +64,7 @@ final class Tail {
   private long durableLsid;
   private boolean ringFull;
   private boolean held;
+  private boolean draining;
   private boolean stopping;
   private Optional<IOException> failure = Optional.empty();
 
@@ -104,8 +107,9 @@ final class Tail {
   /** Appends a request, or queues it until there is space. Returns DONE, LATER or an errno. */
   int append(ClientWrite request) {
     return locked(() -> {
-      if (failure.isPresent() || stopping) return Errno.EIO;
+      if (failure.isPresent() || stopping) return errno();
       boolean done = waiting.isEmpty() && appendAll(request);
+      if (!done && draining) return errno();
       if (done && !request.durable()) return Export.DONE;
       if (done) awaitDurable(entries.next(), request.answer());
       else waiting.add(request);
@@ -117,12 +121,24 @@ final class Tail {
   /** Completes when all entries below {@code end} are durable (rule L3). */
   int flush(long end, Answer answer) {
     return locked(() -> {
-      if (failure.isPresent()) return Errno.EIO;
+      if (failure.isPresent()) return errno();
       long upTo = Math.min(end, entries.next());
       if (entries.durable() >= upTo) return Export.DONE;
       awaitDurable(upTo, answer);
       return Export.LATER;
     });
+  }
+
+  /** The answer to a request that cannot be executed. */
+  private int errno() {
+    return failure.filter(cause -> !NoSpaceException.isCauseOf(cause)).isPresent()
+        ? Errno.EIO
+        : Errno.ESHUTDOWN;
+  }
+
+  private void refuse(List<Answer> answers) {
+    int errno = locked(this::errno);
+    for (Answer answer : answers) answer.done(errno);
   }
 
   private void awaitDurable(long number, Answer answer) {
@@ -347,6 +363,15 @@ final class Tail {
 
   // ---- all threads
 
+  /** From now on, refuses requests that have to wait for space: the wait may never end. */
+  void drain() {
+    refuse(
+        locked(() -> {
+          draining = true;
+          return takeWaiting();
+        }));
+  }
+
   /** Refuses new and waiting requests. Existing entries still become durable and are applied. */
   void stop() {
     List<Answer> answers =
@@ -356,7 +381,7 @@ final class Tail {
         });
     gates.log().open();
     gates.apply().open();
-    for (Answer answer : answers) answer.done(Errno.EIO);
+    refuse(answers);
   }
 
   private List<Answer> takeWaiting() {
@@ -385,7 +410,7 @@ final class Tail {
           return all;
         });
     gates.apply().open();
-    for (Answer answer : answers) answer.done(Errno.EIO);
+    refuse(answers);
   }
 
   Optional<IOException> failure() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.seam.Directory;
@@ -266,7 +267,7 @@ class OpenExportsTest {
     start(
         new VolumeDoor() {
           @Override
-          public String open(Export export) throws IOException {
+          public String open(Export export, Optional<ContentId> contentId) throws IOException {
             throw new IOException("no such door");
           }
 

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.LinuxDevices;
 import io.backstay.device.LinuxSharedMemories;
+import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.NbdListener;
@@ -29,6 +30,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
@@ -142,7 +144,7 @@ class RealClientsOfExportsIT {
     private final Map<String, NbdListener> listeners = new ConcurrentHashMap<>();
 
     @Override
-    public String open(Export export) throws IOException {
+    public String open(Export export, Optional<ContentId> contentId) throws IOException {
       server.add(export, WriteCache.DURABLE);
       NbdListener listener = server.listenUnix(socket(export.name()), export.name());
       listeners.put(export.name(), listener);

@@ -94,7 +94,7 @@ class LogRegressionIT {
           }
           volume.stop();
           assertThat(answers).hasSize(asked);
-          assertThat(answers.getLast()).isEqualTo(Errno.EIO);
+          assertThat(answers.getLast()).isEqualTo(Errno.ESHUTDOWN);
           LoggedVolume.open(parts, false).stop();
         });
   }
@@ -194,7 +194,7 @@ class LogRegressionIT {
             disk.healFaults();
             time.sleep(Duration.ofSeconds(5));
             assertThat(volume.history().givenUp()).isPresent();
-            assertThat(answers).doesNotContain(Errno.EIO);
+            assertThat(answers).doesNotContain(Errno.EIO, Errno.ESHUTDOWN);
             volume.stop();
           });
     }

@@ -1,9 +1,11 @@
 package io.backstay.storage.log;
 
+import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.VolumeDoor;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
@@ -13,9 +15,9 @@ public final class MemoryDoor implements VolumeDoor {
   private final Map<String, List<String>> clients = new ConcurrentHashMap<>();
 
   @Override
-  public String open(Export export) {
+  public String open(Export export, Optional<ContentId> contentId) {
     exports.put(export.name(), export);
-    return "memory:" + export.name();
+    return "memory:" + contentId.map(id -> id.exportName(export.name())).orElse(export.name());
   }
 
   @Override

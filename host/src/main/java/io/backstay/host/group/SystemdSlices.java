@@ -1,4 +1,4 @@
-package io.backstay.host.supervisor;
+package io.backstay.host.group;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,9 +13,9 @@ import java.util.List;
  *
  * @param used whether systemd manages this host and lets this user create units
  */
-record SystemdSlices(boolean used) {
+public record SystemdSlices(boolean used) {
 
-  static SystemdSlices ofThisMachine() {
+  public static SystemdSlices ofThisMachine() {
     return new SystemdSlices(
         Files.isDirectory(Path.of("/run/systemd/system"))
             && Files.isExecutable(Path.of("/usr/bin/systemd-run"))
@@ -23,7 +23,7 @@ record SystemdSlices(boolean used) {
   }
 
   /** The command that starts this process in its slice. The process id stays the same. */
-  List<String> start(String name, List<String> command) {
+  public List<String> start(String name, List<String> command) {
     if (!used) return command;
     List<String> words =
         new ArrayList<>(

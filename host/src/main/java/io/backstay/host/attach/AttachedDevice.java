@@ -1,0 +1,11 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.KernelDisk;
+
+/** The block device of an attached volume. */
+record AttachedDevice(KernelDisk disk, BackendId id) {
+  /** False once the disk has been freed, after which another program may use it. */
+  boolean exists() {
+    return disk.backend().filter(id.text()::equals).isPresent();
+  }
+}

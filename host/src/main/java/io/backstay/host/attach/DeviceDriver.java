@@ -1,0 +1,29 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.KernelDisk;
+import io.backstay.nbd.UnixDoor;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/** A way to turn an NBD export into a block device whose requests wait while the server is down. */
+sealed interface DeviceDriver permits KernelDriver, FuseDriver {
+  /** How long requests wait for the server before they fail. */
+  Duration RECONNECT_TIMEOUT = Duration.ofDays(1);
+
+  /**
+   * @param socket the server's socket for devices
+   */
+  KernelDisk create(BackendId id, Path socket) throws IOException, InterruptedException;
+
+  /**
+   * Reconnects and enlarges the device as necessary.
+   *
+   * @return false if the device has failed for good
+   */
+  boolean maintain(AttachedDevice device, UnixDoor.DeviceExport export, UnixDoor door)
+      throws IOException, InterruptedException;
+
+  /** Fails all requests, and frees the device once it is closed. Needs no server. */
+  void destroy(AttachedDevice device) throws IOException, InterruptedException;
+}

@@ -1,0 +1,201 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.DiskUsers;
+import io.backstay.device.KernelDisk;
+import io.backstay.model.RefusedException;
+import io.backstay.nbd.UnixDoor;
+import io.backstay.seam.Guard;
+import io.backstay.seam.Time;
+import io.backstay.wire.AttachmentStatus;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one volume's device present, connected and at the volume's size. Each check compares the
+ * kernel's state with the export, so it does not matter where an earlier process stopped.
+ */
+final class DeviceKeeper {
+  private static final Logger LOG = LoggerFactory.getLogger(DeviceKeeper.class);
+  private static final Duration STALLED_AFTER = Duration.ofMinutes(1);
+
+  private final String volume;
+  private final AttachmentStore store;
+  private final HostDevices devices;
+  private final UnixDoor door;
+  private final Time time;
+  private final Guard lock = new Guard();
+
+  private volatile Optional<String> failure = Optional.empty();
+  private volatile long progressNanos;
+  private long completedRequests;
+
+  DeviceKeeper(
+      String volume, AttachmentStore store, HostDevices devices, UnixDoor door, Time time) {
+    this.volume = volume;
+    this.store = store;
+    this.devices = devices;
+    this.door = door;
+    this.time = time;
+    this.progressNanos = time.nanos();
+  }
+
+  /**
+   * Brings the device in line with the volume. While the volume is not served, its device waits.
+   *
+   * @return whether a new device was created
+   */
+  boolean reconcile() throws RefusedException, IOException, InterruptedException {
+    try (var _ = lock.hold()) {
+      Optional<UnixDoor.DeviceExport> export = door.deviceExport(volume);
+      Optional<AttachedDevice> device = devices.find(volume);
+      noteProgress(device, export);
+      if (export.isEmpty()) return false;
+      Path socket = door.deviceSocket();
+      boolean isKept = device.isPresent() && keep(device.get(), export.get());
+      boolean isNew = !isKept && store.has(volume) && create(export.get(), socket);
+      failure = Optional.empty();
+      return isNew;
+    }
+  }
+
+  /** Remembers why {@link #reconcile} or mounting failed, for {@link #status}. */
+  void failed(Exception cause) {
+    Optional<String> reason =
+        Optional.of(
+            cause instanceof RefusedException refused
+                ? refused.refusal().message() + ": " + refused.refusal().found()
+                : String.valueOf(cause.getMessage()));
+    if (!reason.equals(failure)) LOG.error("the device of {} is not ready", volume, cause);
+    failure = reason;
+  }
+
+  /** Returns false if the device had to be destroyed. */
+  private boolean keep(AttachedDevice device, UnixDoor.DeviceExport export)
+      throws IOException, InterruptedException {
+    boolean hasSameContent = device.id().contentId().equals(export.contentId().value());
+    if (hasSameContent && devices.driverOf(device).maintain(device, export, door)) {
+      devices.publish(device);
+      return true;
+    }
+    LOG.error(
+        "{} can no longer be used for {}, because {}. Its requests fail from now on",
+        device.disk().path(),
+        volume,
+        hasSameContent ? "it was disconnected" : "the volume's content was replaced");
+    devices.destroy(device);
+    return false;
+  }
+
+  private boolean create(UnixDoor.DeviceExport export, Path socket)
+      throws RefusedException, IOException, InterruptedException {
+    devices.requireFreeName(volume);
+    String serial = "%016x".formatted(time.random().nextLong());
+    BackendId id = new BackendId(devices.owner(), volume, export.contentId().value(), serial);
+    AttachedDevice device = new AttachedDevice(devices.chooseDriver().create(id, socket), id);
+    if (!store.has(volume)) { // It was detached in the meantime.
+      devices.destroy(device);
+      return false;
+    }
+    devices.publish(device);
+    LOG.info("volume {} is attached as {}", volume, device.disk().path());
+    return true;
+  }
+
+  /**
+   * The kernel does not count the requests that wait for a connection, so a device without one
+   * makes no progress. The FUSE daemon, though, connects only when it has a request.
+   */
+  private void noteProgress(Optional<AttachedDevice> device, Optional<UnixDoor.DeviceExport> export)
+      throws IOException {
+    if (device.isPresent()) {
+      KernelDisk disk = device.get().disk();
+      long before = completedRequests;
+      completedRequests = disk.completedRequests();
+      boolean isReachable =
+          export.filter(served -> served.isConnected() || disk.isLoop()).isPresent();
+      if (completedRequests == before && (!isReachable || disk.hasRequestsInFlight())) return;
+    }
+    progressNanos = time.nanos();
+  }
+
+  /** Whether the volume is neither attached nor supposed to be. */
+  boolean isDetached() throws IOException {
+    return !store.has(volume) && devices.find(volume).isEmpty();
+  }
+
+  /** Whole seconds without progress, not counting the normal interval between two checks. */
+  long waitSeconds() {
+    return Math.max(0, Duration.ofNanos(time.nanos() - progressNanos).toSeconds() - 1);
+  }
+
+  /** A device that cannot be examined counts as missing, and as being in use. */
+  AttachmentStatus status(DiskUsers users) {
+    try {
+      return examine(users);
+    } catch (IOException e) {
+      String path = Attachment.link(volume).toString();
+      return new AttachmentStatus(
+          path,
+          AttachmentStatus.State.MISSING,
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          List.of("in an unknown state"),
+          0,
+          Optional.of("cannot examine %s: %s".formatted(path, e.getMessage())));
+    }
+  }
+
+  private AttachmentStatus examine(DiskUsers users) throws IOException {
+    Optional<KernelDisk> disk = devices.find(volume).map(AttachedDevice::disk);
+    Optional<String> mountPoint = store.find(volume).flatMap(Attachment::mountPoint);
+    List<String> usedBy = disk.isPresent() ? users.of(disk.get()) : List.of();
+    long waitSeconds = usedBy.isEmpty() ? 0 : waitSeconds();
+    AttachmentStatus.State state;
+    if (disk.isEmpty()) state = AttachmentStatus.State.MISSING;
+    else if (waitSeconds >= STALLED_AFTER.toSeconds()) state = AttachmentStatus.State.STALLED;
+    else if (mountPoint.isPresent()
+        && !users.mountPoints(disk.get()).contains(Path.of(mountPoint.get())))
+      state = AttachmentStatus.State.NOT_MOUNTED;
+    else state = AttachmentStatus.State.READY;
+    return new AttachmentStatus(
+        Attachment.link(volume).toString(),
+        state,
+        disk.map(found -> found.path().toString()),
+        disk.map(
+            found -> found.isLoop() ? AttachmentStatus.Driver.FUSE : AttachmentStatus.Driver.NBD),
+        mountPoint,
+        usedBy,
+        waitSeconds,
+        problem(state, mountPoint, users).map(text -> text + failure.map(": "::concat).orElse("")));
+  }
+
+  private Optional<String> problem(
+      AttachmentStatus.State state, Optional<String> mountPoint, DiskUsers users) {
+    Path link = Attachment.link(volume);
+    return switch (state) {
+      case READY -> Optional.empty();
+      case MISSING -> Optional.of(link + " does not exist");
+      case NOT_MOUNTED ->
+          mountPoint.map(point ->
+              (users.isMountPoint(Path.of(point))
+                      ? "%s is not mounted at %s, which has another or a disconnected device mounted"
+                      : "%s is not mounted at %s")
+                  .formatted(link, point));
+      case STALLED ->
+          Optional.of(
+              "%s has not completed a request for %d s%s"
+                  .formatted(
+                      link,
+                      waitSeconds(),
+                      door.deviceExport(volume).isEmpty()
+                          ? ", because the volume is not being served"
+                          : ""));
+    };
+  }
+}

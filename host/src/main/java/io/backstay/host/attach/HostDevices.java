@@ -1,0 +1,214 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.KernelDisk;
+import io.backstay.device.NbdNetlink;
+import io.backstay.device.SmallFile;
+import io.backstay.device.Tools;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Finds, names and removes one storage server's devices. All state is in the kernel and in /run, so
+ * the server and commands can both use this class, and either may be killed at any time.
+ *
+ * @param owner see {@link AttachmentStore#owner}
+ */
+record HostDevices(String owner, Tools tools) {
+  static final Path RUNTIME = Path.of("/run/backstay");
+
+  /** One file of udev properties for each disk, with either its volume or a tombstone. */
+  private static final Path PROPERTIES = RUNTIME.resolve("devices");
+
+  private static final Path UDEV_CONTROL = Path.of("/run/udev/control");
+  private static final Path UDEV_RULES = Path.of("/run/udev/rules.d/59-backstay.rules");
+
+  /** systemd knows a device only by the links that udev has created. */
+  private static final String RULES =
+      """
+      ACTION=="remove", GOTO="backstay_end"
+      SUBSYSTEM!="block", GOTO="backstay_end"
+      KERNEL=="nbd*|loop*", ENV{DEVTYPE}=="disk", IMPORT{file}="%s/%%k"
+      ENV{BACKSTAY_VOLUME}=="?*", SYMLINK+="backstay/$env{BACKSTAY_VOLUME}"
+      LABEL="backstay_end"
+      """
+          .formatted(PROPERTIES);
+
+  /**
+   * The driver for new devices.
+   *
+   * @throws RefusedException {@code not-authorised} without root, or {@code unsupported}
+   */
+  DeviceDriver chooseDriver() throws RefusedException, IOException, InterruptedException {
+    requireRoot();
+    if (NbdNetlink.find().isEmpty()) tools.succeeds("modprobe", "nbd");
+    Optional<NbdNetlink> kernel = NbdNetlink.find();
+    if (kernel.isPresent()) return new KernelDriver(kernel.get());
+    FuseDriver fallback = new FuseDriver(tools);
+    if (fallback.missing().isEmpty()) return fallback;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.UNSUPPORTED, "this host has no driver for attached volumes")
+            .found(
+                "no usable NBD driver in the kernel, and the fallback lacks "
+                    + String.join(", ", fallback.missing()))
+            .next(
+                "install the nbd module of Linux 5.14 or newer. In a container, provide /dev/fuse and loop devices, and install qemu-storage-daemon (Debian: apt install qemu-system-common)"));
+  }
+
+  static void requireRoot() throws RefusedException {
+    String user = System.getProperty("user.name");
+    if (user.equals("root")) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.NOT_AUTHORISED, "only root can attach and detach volumes")
+            .found("this process runs as " + user)
+            .next(
+                "use a group that root has started. Other users can connect NBD clients to the address in 'backstay volume show'"));
+  }
+
+  /** The driver of an existing device. */
+  DeviceDriver driverOf(AttachedDevice device) throws IOException {
+    if (device.disk().isLoop()) return new FuseDriver(tools);
+    return new KernelDriver(
+        NbdNetlink.find().orElseThrow(() -> new IOException("the NBD driver is unavailable")));
+  }
+
+  /** This server's devices, except for those that are only waiting to be closed. */
+  List<AttachedDevice> all() throws IOException {
+    List<AttachedDevice> devices = new ArrayList<>();
+    for (KernelDisk disk : KernelDisk.all())
+      at(disk).filter(device -> device.id().owner().equals(owner)).ifPresent(devices::add);
+    return devices;
+  }
+
+  Optional<AttachedDevice> find(String volume) throws IOException {
+    Optional<AttachedDevice> linked =
+        linked(volume).filter(device -> device.id().owner().equals(owner));
+    if (linked.isPresent()) return linked;
+    return all().stream().filter(device -> device.id().volume().equals(volume)).findFirst();
+  }
+
+  /** The device behind the volume's link, whichever server it belongs to. */
+  private static Optional<AttachedDevice> linked(String volume) throws IOException {
+    Optional<KernelDisk> disk = linkTarget(volume);
+    return disk.isEmpty()
+        ? Optional.empty()
+        : at(disk.get()).filter(device -> device.id().volume().equals(volume));
+  }
+
+  private static Optional<KernelDisk> linkTarget(String volume) throws IOException {
+    try {
+      Path target = Files.readSymbolicLink(Attachment.link(volume));
+      return Optional.of(new KernelDisk(target.getFileName().toString()));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Optional<AttachedDevice> at(KernelDisk disk) throws IOException {
+    Optional<BackendId> id = disk.backend().flatMap(BackendId::parse);
+    if (id.isEmpty() || properties(disk).equals(tombstone(id.get()))) return Optional.empty();
+    return Optional.of(new AttachedDevice(disk, id.get()));
+  }
+
+  /**
+   * @throws RefusedException {@code in-use} if another server's volume has the same link
+   */
+  void requireFreeName(String volume) throws RefusedException, IOException {
+    Optional<AttachedDevice> other =
+        linked(volume).filter(device -> !device.id().owner().equals(owner));
+    if (other.isEmpty()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.IN_USE, Attachment.link(volume) + " already exists")
+            .found(
+                "it is %s, a volume of another group on this host"
+                    .formatted(other.get().disk().path()))
+            .next("detach that volume, or give this one a different name"));
+  }
+
+  /** Creates the device's link, with udev's help where it runs. Idempotent. */
+  void publish(AttachedDevice device) throws IOException, InterruptedException {
+    String volume = device.id().volume();
+    String wanted = "BACKSTAY_VOLUME=" + volume + "\n";
+    boolean isLinked = linkTarget(volume).equals(Optional.of(device.disk()));
+    if (isLinked && properties(device.disk()).equals(wanted)) return;
+    Path link = Attachment.link(volume);
+    Path temporary = link.resolveSibling("." + volume);
+    createPublic(link.getParent());
+    Files.deleteIfExists(temporary);
+    Files.createSymbolicLink(temporary, link.getParent().relativize(device.disk().path()));
+    Files.move(temporary, link, StandardCopyOption.ATOMIC_MOVE);
+    setProperties(device.disk(), wanted);
+  }
+
+  /**
+   * Fails the device's requests and removes its link. The tombstone comes first, so that no server
+   * reconnects the device afterwards: its users have lost writes, and must not continue.
+   */
+  void destroy(AttachedDevice device) throws IOException, InterruptedException {
+    String volume = device.id().volume();
+    if (device.exists()) writeProperties(device.disk(), tombstone(device.id()));
+    if (linkTarget(volume).equals(Optional.of(device.disk())))
+      Files.deleteIfExists(Attachment.link(volume));
+    driverOf(device).destroy(device);
+    notifyUdev(device.disk());
+  }
+
+  /** Destroys the volume's device, if it has one. */
+  void destroy(String volume) throws IOException, InterruptedException {
+    Optional<AttachedDevice> device = find(volume);
+    if (device.isPresent()) destroy(device.get());
+  }
+
+  private static String tombstone(BackendId id) {
+    return "BACKSTAY_DISCONNECTED=" + id.text() + "\n";
+  }
+
+  private static String properties(KernelDisk disk) throws IOException {
+    try {
+      return Files.readString(PROPERTIES.resolve(disk.name()));
+    } catch (NoSuchFileException e) {
+      return "";
+    }
+  }
+
+  private void setProperties(KernelDisk disk, String content)
+      throws IOException, InterruptedException {
+    writeProperties(disk, content);
+    notifyUdev(disk);
+  }
+
+  private static void writeProperties(KernelDisk disk, String content) throws IOException {
+    createPublic(RUNTIME);
+    createPublic(PROPERTIES);
+    SmallFile.replace(
+        PROPERTIES.resolve(disk.name()),
+        content.getBytes(StandardCharsets.UTF_8),
+        PosixFilePermissions.fromString("rw-r--r--"));
+  }
+
+  /** Whatever the umask is, QEMU's user and other users' servers must be able to look inside. */
+  private static void createPublic(Path directory) throws IOException {
+    Files.setPosixFilePermissions(
+        Files.createDirectories(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
+  }
+
+  private void notifyUdev(KernelDisk disk) throws IOException, InterruptedException {
+    if (!Files.exists(UDEV_CONTROL)) return;
+    if (!Files.exists(UDEV_RULES)) {
+      Files.createDirectories(UDEV_RULES.getParent());
+      Files.writeString(UDEV_RULES, RULES);
+      tools.run("udevadm", "control", "--reload");
+    }
+    disk.set("uevent", "change");
+  }
+}

@@ -1,0 +1,243 @@
+package io.backstay.host.attach;
+
+import io.backstay.device.DiskUsers;
+import io.backstay.device.KernelDisk;
+import io.backstay.device.Tools;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * What commands do with one volume's attachment on this host. Only {@link #attach} needs the
+ * storage server; the rest also works while that is down.
+ */
+public final class LocalAttachment {
+  /** udev and a finishing unmount keep a device busy for a moment. */
+  private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+  private final String volume;
+  private final AttachmentStore store;
+  private final HostDevices devices;
+  private final MountService mounts;
+  private final Tools tools;
+  private final Time time;
+
+  /** Asks the storage server to create the device. */
+  public interface Server {
+    void attach() throws RefusedException, IOException, InterruptedException;
+  }
+
+  LocalAttachment(String volume, Path server, Tools tools, Time time) {
+    this.volume = volume;
+    this.store = new AttachmentStore(server);
+    this.devices = new HostDevices(store.owner(), tools);
+    this.mounts = MountService.of(server, tools);
+    this.tools = tools;
+    this.time = time;
+  }
+
+  /** Whether the volume is attached, or is supposed to be. */
+  boolean exists() throws IOException {
+    return store.has(volume) || devices.find(volume).isPresent();
+  }
+
+  /** Whether systemd attaches and mounts the volume at boot. If not, 'backstay up' does. */
+  public boolean startsAtBoot() {
+    return mounts.units().isPresent();
+  }
+
+  /** Refuses unless this host can attach the volume. Changes nothing. */
+  public void requireAttachable() throws RefusedException, IOException, InterruptedException {
+    if (devices.find(volume).isEmpty()) devices.chooseDriver();
+    devices.requireFreeName(volume);
+  }
+
+  /**
+   * Attaches the volume and mounts it. After a failure, the previous state is restored.
+   *
+   * @param requested without a mount point, an earlier one is kept
+   */
+  public void attach(Attachment requested, Server server)
+      throws RefusedException, IOException, InterruptedException {
+    HostDevices.requireRoot();
+    requireAttachable();
+    Optional<Attachment> before = store.find(volume);
+    boolean existed = exists();
+    Attachment wanted = requested.mountPoint().isPresent() ? requested : before.orElse(requested);
+    if (requested.mountPoint().isPresent()) requireMountPoint(requested, before);
+    try {
+      if (before.isEmpty()) store.put(Attachment.withoutMount(volume));
+      server.attach();
+      KernelDisk disk = disk().orElseThrow(() -> new IOException("the device has disappeared"));
+      if (wanted.mountPoint().isPresent()) requireFileSystem();
+      store.put(wanted);
+      mounts.install(wanted);
+      mounts.mount(wanted, disk);
+    } catch (RefusedException | IOException e) {
+      mounts.uninstall(volume);
+      if (before.isPresent()) {
+        store.put(before.get());
+        mounts.install(before.get());
+      } else {
+        store.remove(volume);
+        if (!existed) devices.destroy(volume);
+      }
+      throw e;
+    }
+  }
+
+  private void requireMountPoint(Attachment requested, Optional<Attachment> before)
+      throws RefusedException, IOException, InterruptedException {
+    Path point = Path.of(requested.mountPoint().orElseThrow());
+    Optional<Path> mounted = ownMount();
+    if (mounted.isPresent() && !before.equals(Optional.of(requested)))
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.IN_USE,
+                  "%s is already mounted at %s".formatted(volume, mounted.get()))
+              .next(
+                  "to change its mount point or options, first run: backstay volume detach "
+                      + volume));
+    DiskUsers users = new DiskUsers();
+    Optional<KernelDisk> disk = disk();
+    if (disk.isPresent() && users.mountPoints(disk.get()).contains(point)) return;
+    if (users.isMountPoint(point)) throw MountService.occupied(point);
+    for (String other : store.volumes())
+      if (!other.equals(volume)
+          && store.find(other).flatMap(Attachment::mountPoint).equals(requested.mountPoint()))
+        throw unusable(point, "it is the mount point of volume " + other);
+    if (tools.succeeds("findmnt", "--fstab", "--mountpoint", point.toString()))
+      throw unusable(point, "/etc/fstab mounts another file system there");
+    if (!Files.exists(point)) return;
+    if (!Files.isDirectory(point)) throw unusable(point, "it is not a directory");
+    try (Stream<Path> entries = Files.list(point)) {
+      if (entries.findAny().isPresent())
+        throw unusable(point, "it contains files, which the mount would hide");
+    }
+  }
+
+  private RefusedException unusable(Path point, String found) {
+    return new RefusedException(
+        Refusal.of(RefusalCode.UNUSABLE_PATH, point + " cannot be used as a mount point")
+            .attempted("mount %s at %s".formatted(volume, point))
+            .found(found)
+            .next("choose an empty or new directory"));
+  }
+
+  private void requireFileSystem() throws RefusedException, InterruptedException, IOException {
+    String link = Attachment.link(volume).toString();
+    tools.require("util-linux", "blkid");
+    if (tools.succeeds(
+        "blkid", "--probe", "--usages", "filesystem", "--match-token", "USAGE=filesystem", link))
+      return;
+    boolean isBlank = !tools.succeeds("blkid", "--probe", link);
+    throw new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, volume + " has no file system")
+            .attempted("mount " + volume)
+            .found(
+                isBlank
+                    ? "no known format; Backstay never formats a volume"
+                    : "a partition table or a container, such as LVM or LUKS")
+            .next(
+                (isBlank
+                        ? "if the volume is new, run: backstay volume attach %s; mkfs.ext4 %s"
+                        : "attach the volume without a mount point, and use the contents of %2$s: backstay volume attach %1$s")
+                    .formatted(volume, link)));
+  }
+
+  /** Where Backstay has mounted the device; empty if it is not mounted there now. */
+  public Optional<Path> ownMount() throws IOException {
+    Optional<KernelDisk> disk = disk();
+    if (disk.isEmpty()) return Optional.empty();
+    return store
+        .find(volume)
+        .flatMap(Attachment::mountPoint)
+        .map(Path::of)
+        .filter(new DiskUsers().mountPoints(disk.get())::contains);
+  }
+
+  /**
+   * Unmounts Backstay's own mount, and checks that nothing else uses the device. The volume must be
+   * served, or unmounting would wait for it.
+   *
+   * @throws RefusedException {@code in-use}, naming the users; the mount is then unchanged
+   */
+  public void release() throws RefusedException, IOException, InterruptedException {
+    Optional<KernelDisk> disk = disk();
+    if (disk.isEmpty()) return;
+    Optional<Path> mounted = ownMount();
+    if (mounted.isPresent()) mounts.unmount(mounted.get());
+    long deadline = time.nanos() + RELEASE_TIMEOUT.toNanos();
+    List<String> users = new DiskUsers().of(disk.get());
+    while (!users.isEmpty() && time.nanos() - deadline < 0) {
+      time.sleep(POLL_INTERVAL);
+      users = new DiskUsers().of(disk.get());
+    }
+    if (users.isEmpty()) return;
+    if (mounted.isPresent()) remount();
+    throw new RefusedException(
+        Refusal.of(RefusalCode.IN_USE, volume + " is in use")
+            .attempted("release " + Attachment.link(volume))
+            .found("it is " + String.join(" and ", users))
+            .next(
+                "unmount it and stop its users. To fail their requests instead, run: backstay volume detach %s --force"
+                    .formatted(volume)));
+  }
+
+  /** Mounts the device again after {@link #release}, if it exists. */
+  public void remount() throws RefusedException, IOException, InterruptedException {
+    Optional<Attachment> attachment = store.find(volume);
+    Optional<KernelDisk> disk = disk();
+    if (attachment.isPresent() && disk.isPresent()) mounts.mount(attachment.get(), disk.get());
+  }
+
+  /**
+   * Removes the attachment and the device, whose requests fail if it is still in use. The setting
+   * goes first, because the server would otherwise create a new device.
+   */
+  public void detach() throws RefusedException, IOException, InterruptedException {
+    HostDevices.requireRoot();
+    Optional<Path> mounted = ownMount();
+    store.remove(volume);
+    devices.destroy(volume);
+    if (mounted.isPresent()) tools.succeeds("umount", "--lazy", mounted.get().toString());
+    mounts.uninstall(volume);
+  }
+
+  /** Writes the cached data of the device and its file systems. The volume must be served. */
+  private void flush() throws IOException, InterruptedException {
+    Optional<KernelDisk> disk = disk();
+    if (disk.isEmpty()) return;
+    for (Path point : new DiskUsers().mountPoints(disk.get()))
+      tools.succeeds("sync", "--file-system", point.toString());
+    tools.succeeds("sync", disk.get().path().toString());
+  }
+
+  /** Like {@link #flush}, but unmounts each file system that is not busy. */
+  void unmountAll() throws IOException, InterruptedException {
+    Optional<KernelDisk> disk = disk();
+    if (disk.isEmpty()) return;
+    for (Path point : new DiskUsers().mountPoints(disk.get()).reversed())
+      tools.succeeds("umount", point.toString());
+    flush();
+  }
+
+  /** Destroys the device, but keeps the attachment. */
+  void disconnect() throws IOException, InterruptedException {
+    devices.destroy(volume);
+  }
+
+  private Optional<KernelDisk> disk() throws IOException {
+    return devices.find(volume).map(AttachedDevice::disk);
+  }
+}

@@ -1,0 +1,2 @@
+/** Snapshots from which plain volumes on LVM are backed up. */
+package io.backstay.host.lvm;

@@ -1,0 +1,30 @@
+package io.backstay.host.attach;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class AttachmentTest {
+  @Test
+  void valuesThatCouldAlterASystemdUnitAreRefused() {
+    for (String point : List.of("/", "srv", "/srv\n[Unit]", "/srv/%h", "/srv\\"))
+      assertThatThrownBy(() -> new Attachment("db", Optional.of(point), ""))
+          .as(point)
+          .isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> new Attachment("db", Optional.of("/srv"), "ro\nWhere=/etc"))
+        .isInstanceOf(IllegalArgumentException.class);
+    assertThat(new Attachment("db", Optional.of("/srv/my db"), "noatime,commit=5").mountPoint())
+        .contains("/srv/my db");
+  }
+
+  @Test
+  void aBackendIdentifierSurvivesTheKernelAndOtherIdentifiersAreIgnored() {
+    BackendId id = new BackendId("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
+    assertThat(BackendId.parse(id.text())).contains(id);
+    assertThat(BackendId.parse(id.text() + " (deleted)")).isEmpty();
+    assertThat(BackendId.parse("rbd:pool:image:1:2")).isEmpty();
+  }
+}

@@ -1,0 +1,113 @@
+package io.backstay.device;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Configures the kernel's NBD driver through generic netlink. The constants are those of {@code
+ * linux/nbd-netlink.h}. Changes require root, and backend identifiers Linux 5.14.
+ */
+public final class NbdNetlink {
+  private static final int CMD_CONNECT = 1;
+  private static final int CMD_DISCONNECT = 2;
+  private static final int CMD_RECONFIGURE = 3;
+
+  private static final int ATTR_INDEX = 1;
+  private static final int ATTR_SIZE_BYTES = 2;
+  private static final int ATTR_BLOCK_SIZE_BYTES = 3;
+  private static final int ATTR_SERVER_FLAGS = 5;
+  private static final int ATTR_SOCKETS = 7;
+  private static final int ATTR_DEAD_CONN_TIMEOUT = 8;
+  private static final int ATTR_BACKEND_IDENTIFIER = 10;
+  private static final int SOCK_ITEM = 1;
+  private static final int SOCK_FD = 1;
+
+  private static final int CONTROLLER = 16;
+  private static final int CTRL_CMD_GETFAMILY = 3;
+  private static final int CTRL_ATTR_FAMILY_ID = 1;
+  private static final int CTRL_ATTR_FAMILY_NAME = 2;
+  private static final int CTRL_ATTR_MAXATTR = 5;
+
+  private static final int SECTOR_BYTES = 512;
+
+  private final int family;
+
+  private NbdNetlink(int family) {
+    this.family = family;
+  }
+
+  /** Empty if the driver is not loaded, is too old, or is hidden from this container. */
+  public static Optional<NbdNetlink> find() throws IOException {
+    NetlinkRequest.Response response =
+        new NetlinkRequest(CONTROLLER, CTRL_CMD_GETFAMILY)
+            .text(CTRL_ATTR_FAMILY_NAME, "nbd")
+            .send();
+    if (response.errno() != 0 || response.number(CTRL_ATTR_MAXATTR) < ATTR_BACKEND_IDENTIFIER)
+      return Optional.empty();
+    return Optional.of(new NbdNetlink(response.number(CTRL_ATTR_FAMILY_ID)));
+  }
+
+  /**
+   * Configures an unused device. It gets no request timeout, because a slow flush would then close
+   * the connection.
+   *
+   * @param socket a connection whose handshake is complete
+   * @param flags the server's transmission flags
+   * @param reconnectTimeout how long requests wait for a new socket before they fail
+   */
+  public KernelDisk connect(
+      String backend, NativeSocket socket, long sizeBytes, int flags, Duration reconnectTimeout)
+      throws IOException {
+    NetlinkRequest request =
+        new NetlinkRequest(family, CMD_CONNECT)
+            .text(ATTR_BACKEND_IDENTIFIER, backend)
+            .u64(ATTR_SIZE_BYTES, sizeBytes)
+            .u64(ATTR_BLOCK_SIZE_BYTES, SECTOR_BYTES)
+            .u64(ATTR_SERVER_FLAGS, flags)
+            .u64(ATTR_DEAD_CONN_TIMEOUT, reconnectTimeout.toSeconds());
+    int index = with(socket, request).send().require("create an NBD device").number(ATTR_INDEX);
+    return new KernelDisk("nbd" + index);
+  }
+
+  /**
+   * Offers a device a new socket. The kernel silently closes it unless the old one has failed.
+   *
+   * @return false if the device has been disconnected for good, or has a different backend
+   */
+  public boolean reconnect(KernelDisk disk, String backend, NativeSocket socket)
+      throws IOException {
+    NetlinkRequest.Response response = with(socket, reconfigure(disk, backend)).send();
+    if (response.errno() == Linux.EINVAL) return false;
+    response.require("reconnect " + disk.path());
+    return true;
+  }
+
+  /** The device must be connected, because newer kernels first wait for all its requests. */
+  public void resize(KernelDisk disk, String backend, long sizeBytes) throws IOException {
+    reconfigure(disk, backend)
+        .u64(ATTR_SIZE_BYTES, sizeBytes)
+        .send()
+        .require("resize " + disk.path());
+  }
+
+  /** Fails the device's waiting and future requests. It is freed when its last user closes it. */
+  public void disconnect(KernelDisk disk) throws IOException {
+    request(CMD_DISCONNECT, disk).send().require("disconnect " + disk.path());
+  }
+
+  private NetlinkRequest reconfigure(KernelDisk disk, String backend) {
+    return request(CMD_RECONFIGURE, disk).text(ATTR_BACKEND_IDENTIFIER, backend);
+  }
+
+  private NetlinkRequest request(int command, KernelDisk disk) {
+    return new NetlinkRequest(family, command)
+        .u32(ATTR_INDEX, Integer.parseInt(disk.name().substring("nbd".length())));
+  }
+
+  private static NetlinkRequest with(NativeSocket socket, NetlinkRequest request) {
+    return request.nested(
+        ATTR_SOCKETS,
+        () -> request.nested(SOCK_ITEM, () -> request.u32(SOCK_FD, socket.descriptor())));
+  }
+}

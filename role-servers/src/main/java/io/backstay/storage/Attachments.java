@@ -1,0 +1,50 @@
+package io.backstay.storage;
+
+import io.backstay.model.RefusalCode;
+import io.backstay.model.RefusedException;
+import io.backstay.wire.AttachmentStatus;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/** The block devices through which a storage server's host uses its logged volumes (rule AT1). */
+public interface Attachments {
+  /** For a server that attaches no devices. */
+  Attachments NONE = new Attachments() {};
+
+  /** Starts keeping the devices connected. Called before the volumes are served. */
+  default void start() throws IOException {}
+
+  /** Leaves the devices in place. Their requests wait for the next server process. */
+  default void stop() {}
+
+  /** Called when a volume is served again or has grown. Returns once its device has caught up. */
+  default void refresh(String volume) {}
+
+  /**
+   * Creates the device of a volume whose attachment the administrator has just configured on this
+   * host. Idempotent.
+   */
+  default void attach(String volume) throws RefusedException, IOException, InterruptedException {
+    throw new RefusedException(RefusalCode.UNSUPPORTED, "this server does not attach devices");
+  }
+
+  /**
+   * Removes the volume's device, whose requests fail. A new one appears when it is served again.
+   */
+  default void disconnect(String volume) throws IOException, InterruptedException {}
+
+  /** Removes the volume's device and its configuration. */
+  default void remove(String volume) throws IOException, InterruptedException {}
+
+  /** The state of the attached ones among these volumes. Performs no I/O on their devices. */
+  default Map<String, AttachmentStatus> status(Predicate<String> volumes) throws IOException {
+    return Map.of();
+  }
+
+  /** Registers the metrics, and returns the task that refreshes them. */
+  default Runnable measure(MeterRegistry registry) {
+    return () -> {};
+  }
+}

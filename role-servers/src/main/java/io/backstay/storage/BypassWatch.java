@@ -1,0 +1,53 @@
+package io.backstay.storage;
+
+import io.backstay.metadata.TwinFile;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.seam.ChangeStamp;
+import io.backstay.seam.Devices;
+import io.backstay.seam.Time;
+import io.backstay.volume.VolumeStore;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * Notes when a converted disk may have been written to directly (rule AT8). While its volume is
+ * served, the disk is open exclusively. At other times, only its change stamp shows writes, and no
+ * stamp survives a reboot.
+ */
+record BypassWatch(VolumeStore<StorageVolume> store, Devices devices, Time time) {
+  private static final String FILE = "bypass-watch";
+
+  /**
+   * @param closedWith the disk's stamp when the volume was last closed
+   * @param exposedUntil when the volume was last opened without proof that it was unchanged
+   */
+  record State(ChangeStamp closedWith, Optional<Instant> exposedUntil) {}
+
+  /**
+   * Call before the volume is opened.
+   *
+   * @param wasReleased whether it was closed or the host has rebooted, as opposed to a server crash
+   * @return when it was last exposed to other writers; points verified later are known to be right
+   */
+  Optional<Instant> opening(ProtectionRecord record, boolean wasReleased) throws IOException {
+    Optional<State> before = file(record).load();
+    if (!wasReleased) return before.flatMap(State::exposedUntil);
+    ChangeStamp stamp = devices.changeStamp(record.device());
+    if (stamp.known() && before.map(State::closedWith).filter(stamp::equals).isPresent())
+      return before.get().exposedUntil();
+    State exposed = new State(stamp, Optional.of(time.now()));
+    file(record).publish(exposed);
+    return exposed.exposedUntil();
+  }
+
+  /** Call after the volume has been closed cleanly. */
+  void closed(ProtectionRecord record) throws IOException {
+    Optional<Instant> exposedUntil = file(record).load().flatMap(State::exposedUntil);
+    file(record).publish(new State(devices.changeStamp(record.device()), exposedUntil));
+  }
+
+  private TwinFile<State> file(ProtectionRecord record) throws IOException {
+    return new TwinFile<>(store.directory(record.volume()), FILE, State.class);
+  }
+}

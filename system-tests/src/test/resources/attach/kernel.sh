@@ -1,0 +1,42 @@
+#!/bin/bash
+# With the kernel's NBD driver: four times the memory is written, and a forced detach needs no server.
+source "${0%/*}/lib.sh"
+volume=big$id
+
+on_host() {
+  start_group
+  backstay volume add "$volume" --size 3G --log-size 512M --attach
+  mkfs.ext4 -q "/dev/backstay/$volume"
+  backstay volume attach "$volume" --mount mnt
+  umount mnt
+  backstay down --yes
+  drop_device "$volume"
+  in_guest with_kernel_driver 600M
+}
+
+with_kernel_driver() {
+  # The supervisor makes the server an I/O flusher. Without their configuration, it starts no other servers.
+  rm "$BACKSTAY_DIR"/configs/{c0,p0,a0,w0}.json
+  backstay server supervise --dir "$BACKSTAY_DIR" >server.log 2>&1 &
+  await mountpoint -q mnt
+  local flags
+  for stat in /proc/"$(storage_pid)"/task/*/stat; do
+    flags=$(sed 's/.*) //' "$stat" 2>/dev/null | cut -d' ' -f7) || continue
+    ((flags & 0x100000)) # PF_LOCAL_THROTTLE
+  done
+  (($(<"/proc/$(storage_pid)/oom_score_adj") < 0))
+
+  step "writing four times the memory"
+  dd if=/dev/zero of=mnt/large bs=1M count=2400 conv=fsync
+  step "forced detach"
+  start_writer mnt/lines
+  await_writes
+  kill -KILL $(pgrep -f "server supervise")
+  kill_storage KILL
+  backstay volume detach "$volume" --force
+  if wait "$writer"; then fail "the writer saw no error"; fi
+  [[ ! -e /dev/backstay/$volume ]]
+  step done
+}
+
+main on_host
