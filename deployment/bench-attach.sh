@@ -38,7 +38,7 @@ tps() {
   database=$1/data
   if [[ ! -e $database ]]; then
     install -d -o postgres -m 700 "$database"
-    pg initdb -D "$database" >/dev/null
+    pg initdb --auth trust -D "$database" >/dev/null
   fi
   pg pg_ctl -D "$database" -o "-c listen_addresses= -k $database" -l "$database/log" -s start
   pg pgbench -h "$database" -i -s 10 -q 2>/dev/null
@@ -71,20 +71,23 @@ attach() {
   trap detach_all EXIT
   bs up --gateways 0 >/dev/null
   bs volume add "${device##*/}" --size "$size" --log-size $((size * 2)) --attach >/dev/null
-  dd if=/dev/zero of="$work/peer" bs=1M count=$((size >> 20)) status=none
+  dd if=/dev/urandom of="$work/peer" bs=1M count=$((size >> 20)) status=none
   attach_peer
   dd if=/dev/urandom of="$device" bs=1M count=$((size >> 20)) oflag=direct status=none
+  bs snapshot take "${device##*/}" >/dev/null # waits until the archive has caught up
   for ((round = 0; round < rounds; round++)); do
     for pattern in randwrite randread; do
       echo "4 KiB $pattern, depth 16: Backstay $(iops "$device" $pattern) IOPS, nbdkit $(iops "$peer" $pattern)"
     done
-    pause_after_kill
   done
   mkfs.ext4 -q -F "$device"
   bs volume attach "${device##*/}" --mount "$databases/attached" >/dev/null
   for ((round = 0; round < rounds; round++)); do
     echo "pgbench, 8 clients: attached $(tps "$databases/attached") per second, plain disk $(tps "$databases")"
   done
+  # Last, because a new server process is slower until the JVM has compiled its code.
+  umount "$databases/attached"
+  for ((round = 0; round < rounds; round++)); do pause_after_kill; done
   [[ $(bs volume show "${device##*/}" | jq -r .volume.protection) == [Cc][Oo][Nn]* ]] ||
     die 1 "continuous backup was interrupted, so these figures mean nothing"
 }

@@ -46,7 +46,7 @@ run_package() {
   gzip -9n "$stage"/usr/share/man/man1/*
   "$lib/backstay" completion >"$stage/usr/share/bash-completion/completions/backstay"
   cp "$root/LICENSE" "$stage/usr/share/doc/backstay/copyright"
-  cp "$root/deployment/debian/backstay.service" "$stage/lib/systemd/system/"
+  cp "$root"/deployment/debian/*.service "$stage/lib/systemd/system/"
   install -m 755 "$root"/deployment/debian/{postinst,prerm,postrm} "$stage/DEBIAN/"
   cat >"$stage/DEBIAN/control" <<EOF
 Package: backstay

@@ -13,6 +13,9 @@ tests:
       # A replica that is updated once a day
       - {series: 'backstay_restorable_age_seconds{group="g",server="a1",volume="db"}', values: 80000x90}
       - {series: 'backstay_volume_stored_bytes{group="g",server="a0",volume="db"}', values: 9x90}
+      - {series: 'backstay_volume_newest_point_time_seconds{group="g",server="a0",volume="db"}', values: 1x90}
+      - {series: 'backstay_volume_stored_bytes{group="g",server="a0",volume="retired"}', values: 9x90}
+      - {series: 'backstay_volume_newest_point_time_seconds{group="g",server="a0",volume="retired"}', values: 1x90}
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="daily"}', values: 80000+60x90}
       - {series: 'backstay_volume_stored_bytes{group="g",server="a0",volume="deleted~1f"}', values: 9x90}
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="aside~2a"}', values: 900000x90}

@@ -47,7 +47,7 @@ groups:
       - alert: BackstayNoRestorePoint
         expr: |
           max by (group, volume) (backstay_volume_stored_bytes{volume!~".*~.*"})
-          unless on (group, volume) backstay_restorable_age_seconds
+          unless on (group, volume) backstay_volume_newest_point_time_seconds
         for: 1h
         labels: {severity: critical}
         annotations:

@@ -2,6 +2,7 @@
 # A host installed from the package, with systemd, udev, LVM and libvirt. It reboots and loses power, and an application's
 # mount and a guest's disk come back without a command. PACKAGE is the Debian package, and ROOT a Debian system.
 source "${0%/*}/lib.sh"
+source "$scripts/hidden.sh"
 source "$scripts/lvm.sh"
 
 # Installs Backstay and creates the group at native speed, in the guest's future root file system.
@@ -55,10 +56,13 @@ on_host() {
   trap clean_up EXIT
   prepare
   umount -R root disk
+  truncate -s 64M extra.img
   for boot in 1 2 3; do
-    timeout 25m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
+    EXTRA_DISK=extra.img timeout 38m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
     grep -q "boot $boot passed" console
   done
+  mount -o loop disk.img disk
+  grep -x "disconnected" disk/upper/root/at-shutdown
 }
 
 # --- in the guest
@@ -69,7 +73,6 @@ has_more_lines() { [[ -e /srv/db/lines ]] && (($(lines) > $1)); }
 guest_runs() { [[ $(virsh domstate guest) == running ]]; }
 
 set_up() {
-  await systemctl -q is-active backstay
   await is_served db
   for volume in db guest manual; do backstay volume attach $volume; done
   for volume in db manual; do mkfs.ext4 -q /dev/backstay/$volume; done
@@ -120,6 +123,13 @@ resize_and_roll_back() {
   await has_more_lines "$(lines)"
 }
 
+# The shutdown that follows must not wait for the volumes. A unit that stops late records whether they were disconnected.
+stop_before_shutdown() {
+  systemctl stop backstay
+  systemd-run --unit witness --remain-after-exit --property Before=srv-db.mount \
+    --property 'ExecStop=/bin/sh -c "test -e /dev/backstay/db || echo disconnected >/root/at-shutdown"' true
+}
+
 next_boot() {
   export BACKSTAY_DIR=/var/lib/backstay/group
   patience=900
@@ -127,16 +137,28 @@ next_boot() {
   local boot
   boot=$(wc -l <boots)
   step "boot $boot"
-  if ((boot == 1)); then set_up; else check_after_boot; fi
+  if ((boot == 1)); then
+    await systemctl -q is-active backstay
+    convert_disk
+    check_hidden
+    set_up
+  else
+    check_after_boot
+    check_hidden
+  fi
   if ((boot == 2)); then
     if dmesg | grep "nbd.*recovery complete"; then fail "the shutdown did not unmount the volume"; fi
     mount /dev/backstay/manual /mnt
     grep unflushed /mnt/file
     resize_and_roll_back
   fi
-  if ((boot == 3)); then check_lvm; fi
+  if ((boot == 3)); then
+    check_revealed
+    check_lvm
+  fi
   lines >lines
   sync lines boots /srv/db/lines
+  if ((boot == 3)); then stop_before_shutdown; fi
   step "boot $boot passed"
   case $boot in
     1) systemctl --no-block reboot ;;

@@ -33,6 +33,10 @@ bad_input() {
   refused "on an attached volume" volume add inner --kind plain --device "$work/mnt/inner.img"
   refused "on an attached volume" volume add inner --kind plain --device "$device"
   refused "on an attached volume" restore plain --to "$work/mnt/restored.img"
+  echo "a passphrase for this test" >passphrase
+  chmod 600 passphrase
+  mkdir mnt/bucket
+  refused "on an attached volume" bucket add inner "$work/mnt/bucket" --passphrase-file passphrase
   refused "mounted at $work/mnt" volume clear "$volume" --yes
   refused "mounted at $work/mnt" down
 }

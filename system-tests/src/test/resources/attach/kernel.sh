@@ -1,5 +1,5 @@
 #!/bin/bash
-# With the kernel's NBD driver: four times the memory is written, and a forced detach needs no server.
+# With the kernel's NBD driver: four times the memory is written, and a forced detach needs no working server.
 source "${0%/*}/lib.sh"
 volume=big$id
 
@@ -11,6 +11,7 @@ on_host() {
   umount mnt
   backstay down --yes
   drop_device "$volume"
+  cp "$BACKSTAY_DIR/servers/s0/attachments/$volume.json" attachment.json
   in_guest with_kernel_driver 600M
 }
 
@@ -28,10 +29,22 @@ with_kernel_driver() {
 
   step "writing four times the memory"
   dd if=/dev/zero of=mnt/large bs=1M count=2400 conv=fsync
-  step "forced detach"
+  step "forced detach while a frozen server's socket is full"
+  kill -STOP "$(storage_pid)"
+  dd if=/dev/zero of=mnt/blocked bs=4M count=4 oflag=direct &
+  writer=$!
+  await grep -q '[1-9]' "/sys/block/$(basename "$(readlink "/dev/backstay/$volume")")/inflight"
+  backstay volume detach "$volume" --force 2>&1 | grep "is frozen"
+  if wait "$writer"; then fail "the writer saw no error"; fi
+  kill -KILL $(pgrep -f "server supervise") $(storage_pid)
+  await is_gone
+  cp attachment.json "$BACKSTAY_DIR/servers/s0/attachments/$volume.json"
+  start_storage
+  await mountpoint -q mnt
+
+  step "forced detach without a server"
   start_writer mnt/lines
   await_writes
-  kill -KILL $(pgrep -f "server supervise")
   kill_storage KILL
   backstay volume detach "$volume" --force
   if wait "$writer"; then fail "the writer saw no error"; fi

@@ -91,7 +91,7 @@ in_guest() {
 export PATH=/usr/bin:/bin HOME=/root BACKSTAY=$BACKSTAY BACKSTAY_JAVA_OPTS=-XX:TieredStopAtLevel=1 BACKSTAY_NO_TRAINING=1
 export BACKSTAY_JAVA_HOME=${BACKSTAY_JAVA_HOME:-} BACKSTAY_TEMPORAL=${BACKSTAY_TEMPORAL:-} IN_GUEST=$1 id=$id
 mount -t proc proc /proc; mount -t sysfs sys /sys; mkdir /dev/shm; ln -s /proc/self/fd /dev/fd
-for directory in /run /dev/shm; do mount -t tmpfs -o mode=755 tmpfs \$directory; done
+mount -t tmpfs -o mode=755 tmpfs /run; mount -t tmpfs tmpfs /dev/shm
 mount --bind /disk $work/disk; ip link set lo up; hostname localhost
 bash $scripts/${0##*/} $work && echo PASSED || { tail -n 40 $work/server.log; dmesg | tail -n 30; }
 sync -f /disk; echo o >/proc/sysrq-trigger; sleep 60

@@ -6,7 +6,10 @@ types=(ext4 xfs)
 bin=$(dirname "$(readlink -f /usr/lib/postgresql/*/bin/pg_ctl)")
 
 pg() { setpriv --reuid postgres --regid postgres --clear-groups "$bin/$1" "${@:2}"; }
-start_database() { pg pg_ctl -D "$work/$1/data" -o "-c listen_addresses= -k $work/$1/data" -l "$work/$1/data/log" -t 600 -s start; }
+start_database() {
+  pg pg_ctl -D "$work/$1/data" -o "-c listen_addresses= -k $work/$1/data" -l "$work/$1/data/log" -t 600 -s start ||
+    fail "$(tail "$1/data/log")"
+}
 sql() { pg psql -h "$work/$1/data" -Atc "$2"; }
 transactions() { sql "$1" "select count(*) from pgbench_history"; }
 

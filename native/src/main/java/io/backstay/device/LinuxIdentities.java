@@ -45,11 +45,23 @@ final class LinuxIdentities {
       String start = LinuxStacks.text(real.resolve("start"));
       return disk.isEmpty() ? "" : "partition from sector %s of %s".formatted(start, disk);
     }
-    for (String own : OWN) {
-      Path says = real.resolve(own);
-      String text = Files.isReadable(says) ? LinuxStacks.text(says) : "";
-      if (!text.isEmpty()) return "disk " + text;
+    return hardwareId(real).map(id -> "disk " + id.value()).orElse("");
+  }
+
+  /**
+   * @param attribute the sysfs file with the value, such as "device/wwid"
+   */
+  record HardwareId(String attribute, String value) {}
+
+  /**
+   * @param disk the sysfs directory of a whole disk
+   */
+  static Optional<HardwareId> hardwareId(Path disk) throws IOException {
+    for (String attribute : OWN) {
+      Path file = disk.resolve(attribute);
+      String value = Files.isReadable(file) ? LinuxStacks.text(file) : "";
+      if (!value.isEmpty()) return Optional.of(new HardwareId(attribute, value));
     }
-    return "";
+    return Optional.empty();
   }
 }

@@ -140,7 +140,8 @@ final class LinuxStacks {
     for (Path one : list(real)) if (Files.exists(one.resolve("partition"))) above.add(one);
     for (Path holder : above) {
       Optional<String> found = userOf(text(holder.resolve("dev")));
-      if (found.isPresent()) return Optional.of("its part " + name(holder) + " is " + found.get());
+      if (found.isPresent())
+        return Optional.of("in use: its part " + name(holder) + " is " + found.get());
       if (!Files.exists(holder.resolve("partition"))) return Optional.of("used by " + name(holder));
     }
     return Optional.empty();

@@ -104,7 +104,16 @@ public final class Tools {
    * @throws IOException if its exit code is not 0; the message contains its error output
    */
   public String run(String name, String... arguments) throws IOException, InterruptedException {
-    List<String> command = line(name, arguments);
+    return run(line(name, arguments), false);
+  }
+
+  /** Like {@link #run}, for a program that exits silently with 1 if it finds nothing. */
+  public String search(String name, String... arguments) throws IOException, InterruptedException {
+    return run(line(name, arguments), true);
+  }
+
+  private static String run(List<String> command, boolean mayFindNothing)
+      throws IOException, InterruptedException {
     Path errors = Files.createTempFile("backstay-", ".stderr");
     try {
       Process process =
@@ -114,6 +123,8 @@ public final class Tools {
           new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
       int code = process.waitFor();
       if (code == 0) return printed;
+      String output = (printed + System.lineSeparator() + Files.readString(errors)).strip();
+      if (code == 1 && output.isEmpty() && mayFindNothing) return "";
       throw new IOException(
           "%s ended with %d: %s"
               .formatted(
@@ -121,7 +132,7 @@ public final class Tools {
                       .map(word -> word.contains("\n") ? "SCRIPT" : word)
                       .collect(Collectors.joining(" ")),
                   code,
-                  (printed + System.lineSeparator() + Files.readString(errors)).strip()));
+                  output));
     } finally {
       Files.delete(errors);
     }

@@ -63,6 +63,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 
 /**
@@ -201,7 +202,8 @@ public final class ArchiveService implements RoleService {
             .register(registry);
     MultiGauge ages =
         MultiGauge.builder("backstay.restorable.age")
-            .description("age of the volume's newest restorable state on this archive")
+            .description(
+                "age of the volume's newest restorable state on this archive, unless it is retired")
             .baseUnit("seconds")
             .register(registry);
     MultiGauge stored =
@@ -222,9 +224,9 @@ public final class ArchiveService implements RoleService {
           scrubs.run();
           ofBuckets.refresh();
           proven.register(provenAges(), true);
-          points.register(rows(point -> point.time().getEpochSecond()), true);
+          points.register(rows(_ -> true, point -> point.time().getEpochSecond()), true);
           // Computed on each request, because ages keep growing between refreshes.
-          ages.register(rows(this::ageSeconds), true);
+          ages.register(rows(record -> record.retired().isEmpty(), this::ageSeconds), true);
           stored.register(storedBytes(), true);
         });
   }
@@ -238,10 +240,11 @@ public final class ArchiveService implements RoleService {
     return Math.max(0, Duration.between(then, parts.time().now()).toMillis() / 1000.0);
   }
 
-  private List<MultiGauge.Row<?>> rows(ToDoubleFunction<Point> value) {
+  private List<MultiGauge.Row<?>> rows(
+      Predicate<ProtectionRecord> which, ToDoubleFunction<Point> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolume volume : store.all()) {
-      if (volume.isDeleted()) continue;
+      if (volume.isDeleted() || volume.record().filter(which).isEmpty()) continue;
       Tags tags = Tags.of("volume", volume.volume());
       answers.newest(volume).ifPresent(point -> rows.add(MultiGauge.Row.of(tags, point, value)));
     }

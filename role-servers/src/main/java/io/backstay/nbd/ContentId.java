@@ -38,7 +38,7 @@ public record ContentId(String value, Optional<String> lastChange) {
     return end < 0 ? exportName : exportName.substring(0, end);
   }
 
-  /** Why a client may not open the volume under this name; empty if it may. */
+  /** The error message for an export name with a stale or missing content id; empty if valid. */
   Optional<String> refusal(String volume, String requested) {
     boolean omitsId = requested.indexOf(SEPARATOR) < 0;
     if (requested.equals(exportName(volume)) || omitsId && lastChange.isEmpty())

@@ -187,7 +187,7 @@ public final class PathUses {
                 wanted.kind() == PathUse.Kind.TARGET
                     ? "restore to another path, or use 'backstay export %s' to access a point without copying it"
                         .formatted(wanted.volume())
-                    : "specify another file or device"));
+                    : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'"));
   }
 
   /** Describes any conflicting user of the data at the wanted path. */

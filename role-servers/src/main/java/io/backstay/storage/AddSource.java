@@ -10,6 +10,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.DeviceFacts;
+import io.backstay.seam.Devices.Caching;
 import io.backstay.seam.Directory;
 import io.backstay.server.PathRefusal;
 import io.backstay.server.RoleParts;
@@ -40,6 +41,7 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
   public StorageVolume admit(StorageVolume before, Command.Start start, Work.AddVolume add)
       throws RefusedException, IOException {
     ProtectionRecord record = parts.records().check(add.record());
+    record.requireActive();
     String volume = start.volume();
     if (!record.volume().equals(volume)) {
       throw new RefusedException(
@@ -137,11 +139,22 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
    */
   private void requireNoOtherUser(ProtectionRecord record)
       throws RefusedException, IOException, InterruptedException {
-    Optional<String> user = parts.devices().configuredUser(record.device());
+    String attempted = "convert %s to a logged volume".formatted(record.device());
+    Optional<String> user;
+    try {
+      user = parts.devices().configuredUser(record.device());
+    } catch (IOException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.IN_USE, "cannot tell whether this host uses the disk directly")
+              .attempted(attempted)
+              .found(e.getMessage())
+              .next(
+                  "make sure that 'findmnt --fstab' and 'virsh list --all' work, then try again"));
+    }
     if (user.isEmpty()) return;
     throw new RefusedException(
         Refusal.of(RefusalCode.IN_USE, "this host is configured to use the disk directly")
-            .attempted("convert %s to a logged volume".formatted(record.device()))
+            .attempted(attempted)
             .found(user.get())
             .next(
                 "remove that entry. After adding the volume with --attach, use /dev/backstay/%s in its place"
@@ -186,10 +199,23 @@ record AddSource(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolume
     if (hasLostFiles || logged.hadClients(record.volume()))
       logged.replaceContent(record.volume(), "adding the volume again");
     try {
+      if (!isBlank) hide(record);
       if (isBlank || isNew) logged.files().make(record);
       else logged.files().makeLog(record, lacking);
     } catch (IOException e) {
+      if (isNew) parts.devices().forget(record.volume());
       throw PathRefusal.unlessPassing(e, "create the data and log of " + record.volume());
+    }
+  }
+
+  /**
+   * Must precede other writable opens: when such a disk is closed, udev examines it again, and
+   * would activate its contents. The exclusive open proves that the host is not using the disk.
+   */
+  private void hide(ProtectionRecord record) throws IOException, InterruptedException {
+    if (logged.isOwnData(record)) return;
+    try (var _ = parts.devices().openAlone(record.device(), Caching.CACHED)) {
+      parts.devices().hide(record.volume(), record.device());
     }
   }
 

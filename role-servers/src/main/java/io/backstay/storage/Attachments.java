@@ -2,6 +2,7 @@ package io.backstay.storage;
 
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.nbd.ContentId;
 import io.backstay.wire.AttachmentStatus;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
@@ -18,6 +19,18 @@ public interface Attachments {
 
   /** Leaves the devices in place. Their requests wait for the next server process. */
   default void stop() {}
+
+  /** Called before an opened volume accepts clients, with the generation of its log's state. */
+  default void opened(String volume, ContentId content, long generation) throws IOException {}
+
+  /**
+   * Whether the volume's device has used a later generation of this content, which means that the
+   * server's files have been rolled back underneath it.
+   */
+  default boolean hasSeenLater(String volume, ContentId content, long generation)
+      throws IOException {
+    return false;
+  }
 
   /** Called when a volume is served again or has grown. Returns once its device has caught up. */
   default void refresh(String volume) {}

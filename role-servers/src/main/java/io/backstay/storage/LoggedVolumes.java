@@ -45,7 +45,7 @@ final class LoggedVolumes {
   private final VolumeDoor door;
   private final Attachments attachments;
   private final ContentIds contentIds;
-  private final BypassWatch bypasses;
+  private final DirectWriteDetector bypasses;
   private final VolumeStore<StorageVolume> store;
   private final VolumePaths paths;
   private final DeletedFiles deleted;
@@ -70,7 +70,7 @@ final class LoggedVolumes {
     this.door = door;
     this.attachments = attachments;
     this.contentIds = new ContentIds(store, parts.time());
-    this.bypasses = new BypassWatch(store, parts.devices(), parts.time());
+    this.bypasses = new DirectWriteDetector(store, parts.devices(), parts.time());
     this.store = store;
     this.upkeep = new PeriodicCheck(parts, store, this);
     this.paths = new VolumePaths(parts, this);
@@ -222,6 +222,9 @@ final class LoggedVolumes {
     try {
       if (lossAccepted) replaceContent(name, "an accepted loss of writes");
       prepare(record, lossAccepted);
+      if (attachments.hasSeenLater(
+          name, contentIds.get(name), AppliedLog.generation(files.of(record))))
+        replaceContent(name, "a rollback of the storage server's files");
       ContentId contentId = contentIds.get(name);
       Optional<Instant> exposedUntil =
           isOwnData(record)
@@ -229,7 +232,7 @@ final class LoggedVolumes {
               : bypasses.opening(record, AppliedLog.wasReleased(files.of(record)));
       LoggedVolume volume = LoggedVolume.open(files.of(record), lossAccepted);
       ComparedVolume compared = new ComparedVolume(volume);
-      String uri = letIn(volume, contentId);
+      String uri = letIn(record, volume, contentId);
       WlogSender sender = new WlogSender(parts, records(name), volume);
       Thread sending = parts.time().fork("send the log of " + name, sender);
       served.put(
@@ -244,10 +247,20 @@ final class LoggedVolumes {
       troubles.remove(name);
       LOG.info("serving volume {} at {}", name, uri);
       attachments.refresh(name);
+      if (!isOwnData(record)) hide(record);
     } catch (IOException e) {
       troubles.report(name, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Repeated at each opening, because the volume may have a new disk or a reinstalled host. */
+  private void hide(ProtectionRecord record) throws InterruptedException {
+    try {
+      parts.devices().hide(record.volume(), record.device());
+    } catch (IOException e) {
+      LOG.warn("{} could not be hidden from udev: {}", record.device(), e.getMessage());
     }
   }
 
@@ -297,8 +310,10 @@ final class LoggedVolumes {
   }
 
   /** Starts accepting clients. Closes the volume if that fails. */
-  private String letIn(LoggedVolume volume, ContentId contentId) throws IOException {
+  private String letIn(ProtectionRecord record, LoggedVolume volume, ContentId contentId)
+      throws IOException {
     try {
+      attachments.opened(record.volume(), contentId, AppliedLog.generation(files.of(record)));
       return door.open(volume, Optional.of(contentId));
     } catch (IOException e) {
       try {

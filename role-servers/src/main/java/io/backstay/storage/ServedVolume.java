@@ -17,7 +17,7 @@ import java.util.Optional;
  * A logged volume that is being served, and the thread that sends its log.
  *
  * @param compared hashes the volume while clients use it
- * @param exposedUntil see {@link BypassWatch}
+ * @param exposedUntil see {@link DirectWriteDetector}
  * @param sending the sender's thread
  */
 record ServedVolume(

@@ -60,6 +60,18 @@ class AttachIT {
     run("converted.sh", Map.of());
   }
 
+  /** Rule AT8. */
+  @Test
+  void aConvertedVolumeKeepsItsPointsAndReleasesItsDisk() throws Exception {
+    run("retired.sh", Map.of());
+  }
+
+  /** Rule AT5. */
+  @Test
+  void aMountDoesNotResumeOnRolledBackServerFiles() throws Exception {
+    run("rolled-back.sh", Map.of());
+  }
+
   /** Rules AT1 and AT7. */
   @Test
   void writingFourTimesTheMemoryCompletes() throws Exception {
@@ -78,7 +90,7 @@ class AttachIT {
   @Timeout(value = 120, unit = TimeUnit.MINUTES)
   void aPackagedHostRebootsLosesPowerAndBacksUpLogicalVolumes() throws Exception {
     String packages =
-        "udev kmod e2fsprogs libvirt-daemon-system libvirt-clients qemu-system-x86 lvm2";
+        "udev kmod e2fsprogs libvirt-daemon-system libvirt-clients qemu-system-x86 lvm2 mdadm fdisk";
     try (RealHosts hosts = RealHosts.with(directory, packages)) {
       run(
           "boot.sh",

@@ -3,6 +3,7 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.seam.SourceIdentity;
 import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -33,6 +34,8 @@ import java.util.stream.Stream;
  *     catalog
  * @param substitutes the copies that were added in place of unreachable archives (rule Q12). They
  *     do not raise the number of copies that the volume should have
+ * @param retired when the storage server released the source for good. The archives keep the points
+ *     of a retired volume, but it gets no new ones
  */
 @RecordBuilder
 public record ProtectionRecord(
@@ -51,7 +54,8 @@ public record ProtectionRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Standby> standbys,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> born,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> retired) {
   public ProtectionRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(Shipping.NONE);
@@ -139,6 +143,36 @@ public record ProtectionRecord(
     return next().device(device).source(source).build();
   }
 
+  /** The next version of this record, without a source. */
+  public ProtectionRecord retiredAt(Instant time) {
+    return next().retired(Optional.of(time)).build();
+  }
+
+  /**
+   * For operations that need the volume's source.
+   *
+   * @throws RefusedException {@code wrong-state} if the volume is retired
+   */
+  public void requireActive() throws RefusedException {
+    if (retired.isEmpty()) return;
+    throw new RefusedException(
+        Refusal.of(RefusalCode.WRONG_STATE, volume + " is retired")
+            .found("it still has its restore points, but no source")
+            .next(
+                "restore a point with 'backstay restore %1$s --to PATH', add the disk under another name, or delete the points with 'backstay volume clear %1$s'"
+                    .formatted(volume)));
+  }
+
+  /** Whether new writes reach this archive through the log. */
+  public boolean streamsTo(String archive) {
+    return log.isPresent() && retired.isEmpty() && archives.contains(archive);
+  }
+
+  /** The given archive, followed by the target storage server unless the volume is retired. */
+  public List<String> withStorage(String archive) {
+    return retired.isPresent() ? List.of(archive) : List.of(archive, storage);
+  }
+
   /** A copy of this record in which the given server reads the plain volume's source. */
   public ProtectionRecord readBy(String server) {
     return copy().storage(server).build();
@@ -186,8 +220,9 @@ public record ProtectionRecord(
 
   // ---- multiple storage servers (rule R8)
 
-  /** All storage servers that serve the volume, with the target first. */
+  /** All storage servers that serve the volume, with the target first; none if it is retired. */
   public List<String> storages() {
+    if (retired.isPresent()) return List.of();
     return Stream.concat(Stream.of(storage), standbys.stream().map(Standby::storage)).toList();
   }
 
@@ -234,6 +269,7 @@ public record ProtectionRecord(
 
   /** Whether the server is the volume's storage server, its archive, or a proxy with its diffs. */
   public boolean dependsOn(String server) {
+    if (retired.isPresent()) return copies().contains(server);
     return storages().contains(server) || copies().contains(server) || senders().contains(server);
   }
 
@@ -303,6 +339,7 @@ public record ProtectionRecord(
             .shipping(later.shipping)
             .history(later.history)
             .substitutes(later.substitutes)
+            .retired(later.retired)
             .build());
   }
 

@@ -107,8 +107,14 @@ public interface Devices {
     return Optional.empty();
   }
 
-  /** Removes a volume's {@link #prepare} hooks, so a new volume cannot inherit them by name. */
-  default void forget(String volume) throws IOException {}
+  /**
+   * Keeps this host from recognising the contents of a logged volume's data disk, where possible.
+   * Idempotent. Lasts until {@link #forget}.
+   */
+  default void hide(String volume, String path) throws IOException, InterruptedException {}
+
+  /** Undoes {@link #hide}, and removes the volume's hooks so that no new volume inherits them. */
+  default void forget(String volume) throws IOException, InterruptedException {}
 
   /**
    * Whether an operator has approved the path for the volume by adding or restoring a virtual

@@ -6,11 +6,10 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.VolumeKind;
-import io.backstay.policy.ExposedSource;
 import io.backstay.policy.Lateness;
 import io.backstay.policy.Placement;
 import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.UnverifiedSource;
 import io.backstay.recovery.Choice;
 import io.backstay.recovery.Condition;
 import io.backstay.recovery.Conditions;
@@ -124,7 +123,7 @@ public final class VolumeDiagnosis {
     return evidence
         .at(record.storage())
         .flatMap(source ->
-            evidence.at(archive).flatMap(copy -> ExposedSource.unverifiedSince(source, copy)))
+            evidence.at(archive).flatMap(copy -> UnverifiedSource.unverifiedSince(source, copy)))
         .map(since ->
             new Problem(
                 Kind.SOURCE_UNVERIFIED,
@@ -320,7 +319,7 @@ public final class VolumeDiagnosis {
               Remedy.harmless(
                   Way.HASH_BACKUP, new Step.Run(new HashBackup.Input(volume, null, archive))));
       case DIFFS_MISSING ->
-          isFed(server)
+          record.streamsTo(server)
               ? Optional.empty() // Already reported as the condition of a copy.
               : told(Kind.ARCHIVE_DAMAGED, server, trouble, refilled(server));
       case INDEXING ->
@@ -363,10 +362,6 @@ public final class VolumeDiagnosis {
   private Optional<Problem> told(Kind kind, String server, ReportedProblem trouble, Remedy remedy) {
     return Optional.of(
         new Problem(kind, Subject.volumeAt(record.volume(), server), trouble.found(), remedy));
-  }
-
-  private boolean isFed(String archive) {
-    return record.kind() == VolumeKind.LOGGED && record.archives().contains(archive);
   }
 
   /** Repairs an archive from another archive that has newer points, or else from the source. */

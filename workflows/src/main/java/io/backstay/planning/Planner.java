@@ -114,6 +114,10 @@ public final class Planner implements PlanActivities {
   private static final Set<String> READING_MACHINES =
       Set.of("FullBackup", "HashBackup", "MachineDrill", "VerifySource");
 
+  /** The runs that leave out retired volumes. */
+  private static final Set<String> NEEDING_SOURCE =
+      Set.of("FullBackup", "HashBackup", "Snapshot", "CommonSnapshot", "VerifySource");
+
   private final ServerCalls calls;
   private final ServersAsked asked;
   private final PointLookup points;
@@ -147,6 +151,15 @@ public final class Planner implements PlanActivities {
 
   private Plan.Head head() {
     return Plan.Head.now(searchable.getAsBoolean());
+  }
+
+  /** The record of a volume whose source the run needs. */
+  private ProtectionRecord active(String volume) {
+    ProtectionRecord record = calls.volume(volume);
+    return chosen(() -> {
+      record.requireActive();
+      return record;
+    });
   }
 
   private BucketPlanner buckets() {
@@ -193,13 +206,12 @@ public final class Planner implements PlanActivities {
         if (changes.isEmpty()) throw e; // Otherwise, the changes add the first volumes.
       }
       if (BACKUPS.contains(input.run())) volumes = machines.withDisks(volumes);
-      List<String> detached =
-          READING_MACHINES.contains(input.run())
-              ? volumes.stream().filter(machines.detached()::contains).toList()
-              : List.of();
+      Set<String> sourceless = sourceless(view, machines, input.run());
+      List<String> detached = volumes.stream().filter(sourceless::contains).toList();
       detached.forEach(volumes::remove);
       List<String> selected = List.copyOf(volumes);
-      for (String volume : input.isCommon() ? List.of(String.join(",", selected)) : selected) {
+      boolean isOneRun = input.isCommon() && !selected.isEmpty();
+      for (String volume : isOneRun ? List.of(String.join(",", selected)) : selected) {
         ProtectionRecord record =
             view.volumes().get(input.isCommon() ? selected.getFirst() : volume);
         Map<String, Object> fields = input.fields(volume);
@@ -227,6 +239,16 @@ public final class Planner implements PlanActivities {
           changes,
           detached);
     });
+  }
+
+  /** The volumes that a run skips, because it would need a source that they no longer have. */
+  private static Set<String> sourceless(CatalogView view, MachineChanges machines, String run) {
+    Set<String> volumes = new HashSet<>();
+    if (READING_MACHINES.contains(run)) volumes.addAll(machines.detached());
+    if (NEEDING_SOURCE.contains(run))
+      for (ProtectionRecord record : view.volumes().values())
+        if (record.retired().isPresent()) volumes.add(record.volume());
+    return volumes;
   }
 
   /** Asks for the VMs of all hosts, if the run may concern one. Only a backup changes volumes. */
@@ -362,7 +384,7 @@ public final class Planner implements PlanActivities {
   }
 
   private FullBackupPlan backup(String volume, String archive, String rateLimit) {
-    ProtectionRecord record = calls.volume(volume);
+    ProtectionRecord record = active(volume);
     long rate = Rate.bytesPerSecond(rateLimit);
     FullBackupPlan plan =
         chosen(() ->
@@ -403,7 +425,7 @@ public final class Planner implements PlanActivities {
 
   @Override
   public SynchronizePlan synchronize(Synchronize.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    ProtectionRecord record = active(input.volume());
     return chosen(() ->
         SynchronizePlan.choose(head(), calls.catalog(), record, input.archive(), input.stop()));
   }
@@ -416,7 +438,7 @@ public final class Planner implements PlanActivities {
       return record;
     });
     Map<String, Reply.VolumeFacts> facts =
-        asked.facts(input.volume(), List.of(input.to(), record.storage()));
+        asked.facts(input.volume(), record.withStorage(input.to()));
     // The storage server knows what is in the log. Other servers may be unreachable, which may be
     // the reason for this change.
     if (record.kind() == VolumeKind.PLAIN && !input.acceptGap())
@@ -467,7 +489,7 @@ public final class Planner implements PlanActivities {
 
   @Override
   public RestoreSourcePlan restoreSource(RestoreSource.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    ProtectionRecord record = active(input.volume());
     Map<String, Optional<Reply.VolumeFacts>> storages =
         asked.answers(record.volume(), record.storages());
     chosen(() -> {
@@ -529,8 +551,11 @@ public final class Planner implements PlanActivities {
   public ClearVolumePlan clearVolume(ClearVolume.Input input) {
     ProtectionRecord record = calls.volume(input.volume());
     TreeSet<String> servers = new TreeSet<>(record.copies());
-    servers.add(record.storage());
-    Set<String> knowing = asked.facts(input.volume(), List.copyOf(servers)).keySet();
+    servers.addAll(record.storages().stream().limit(1).toList());
+    Set<String> knowing = new HashSet<>(asked.facts(input.volume(), List.copyOf(servers)).keySet());
+    if (input.keepPoints() != null)
+      return chosen(() -> ClearVolumePlan.retire(head(), record, knowing, time.now()));
+    calls.catalog().servers(Role.PROXY).forEach(proxy -> knowing.add(proxy.name()));
     List<String> left = asked.left(calls.catalog(), record);
     return chosen(() -> ClearVolumePlan.choose(head(), record, knowing, left));
   }
@@ -542,7 +567,7 @@ public final class Planner implements PlanActivities {
 
   @Override
   public ResizePlan resize(Resize.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    ProtectionRecord record = active(input.volume());
     List<String> servers = new ArrayList<>(record.copies());
     servers.addAll(record.storages());
     ResizePlan.Found found =
@@ -552,7 +577,7 @@ public final class Planner implements PlanActivities {
 
   @Override
   public SetVolumePlan setVolume(SetVolume.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    ProtectionRecord record = active(input.volume());
     if (input.device() != null)
       return chosen(() -> setDevice(record, Place.parse("device", input.device())));
     String storage = record.storage();
@@ -600,13 +625,13 @@ public final class Planner implements PlanActivities {
 
   @Override
   public SnapshotPlan snapshot(Snapshot.Input input) {
-    ProtectionRecord record = calls.volume(input.volume());
+    ProtectionRecord record = active(input.volume());
     return chosen(() -> SnapshotPlan.choose(head(), record));
   }
 
   @Override
   public CommonSnapshotPlan commonSnapshot(CommonSnapshot.Input input) {
-    List<ProtectionRecord> records = input.names().stream().map(calls::volume).toList();
+    List<ProtectionRecord> records = input.names().stream().map(this::active).toList();
     return chosen(() -> CommonSnapshotPlan.choose(head(), input.volume(), records));
   }
 }

@@ -19,6 +19,7 @@ record StandbyPlanner(ServerCalls calls) {
 
   StandbyPlan standby(Plan.Head head, ChangeStandby.Input input) throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
+    record.requireActive();
     String storage = input.storage();
     if (input.gone()) return StandbyPlan.remove(head, record, storage, false);
     StandbyPlan.requireOther(calls.catalog(), record, storage);

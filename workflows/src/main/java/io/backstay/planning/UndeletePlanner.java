@@ -59,6 +59,7 @@ record UndeletePlanner(ServerCalls calls) {
 
   /** Whether an earlier run was interrupted before it reached the storage server. */
   private static boolean isBackInPart(ServersAsked asked, ProtectionRecord record) {
+    if (record.retired().isPresent()) return false;
     Optional<Reply.VolumeFacts> there =
         asked.answers(record.volume(), List.of(record.storage())).get(record.storage());
     return there != null && there.isEmpty();

@@ -190,6 +190,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
       Optional<ProtectionRecord> existing,
       Set<String> knowing)
       throws RefusedException {
+    if (existing.isPresent()) existing.get().requireActive();
     ProtectionRecord record = record(wanted, parties, found);
     if (existing.isPresent() && !isAskedFor(wanted, record, existing.get())) {
       throw alreadyExists(existing.get());
@@ -252,7 +253,8 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
         List.of(),
         Optional.empty(),
         Optional.empty(),
-        List.of());
+        List.of(),
+        Optional.empty());
   }
 
   private static Shipping shipping(Shipping wanted, Parties parties) {

@@ -74,7 +74,7 @@ public record ChangePrimaryPlan(
       throw refused(record, to, "that archive has no copy of the volume")
           .get("backstay replicate %s --to %s".formatted(record.volume(), to));
     // An archive that does not receive the log would never get the diffs that the others have.
-    if (record.kind() == VolumeKind.LOGGED && !record.archives().contains(to))
+    if (record.streamsTo(record.primary()) && !record.streamsTo(to))
       throw refused(record, to, "that archive does not receive the volume's log")
           .get("backstay synchronize %s --archive %s".formatted(record.volume(), to));
   }

@@ -1,11 +1,14 @@
 package io.backstay.policy;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.Names;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
@@ -17,15 +20,22 @@ import java.util.stream.Stream;
  * @param servers the archives and the storage server, except those already cleared by an
  *     interrupted run. All proxies are always included, because any proxy may still receive the log
  *     until the storage server has removed the volume
+ * @param retired the volume's new record, if it keeps its points
  */
-public record ClearVolumePlan(Head head, String volume, String storage, List<String> servers)
+public record ClearVolumePlan(
+    Head head,
+    String volume,
+    String storage,
+    List<String> servers,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ProtectionRecord> retired)
     implements Plan.Kept {
   public ClearVolumePlan {
     servers = List.copyOf(servers);
   }
 
   /**
-   * @param knowing names of the archives and storage servers that know the volume
+   * @param knowing names of the archives and storage servers that know the volume, and of all
+   *     proxies in the group
    * @param left former archives of the volume that still have a copy
    * @throws RefusedException {@code wrong-state} if a standby serves the volume
    */
@@ -37,8 +47,8 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
           head,
           record.volume(),
           record.storage(),
-          Stream.concat(left.stream(), record.copies().stream().filter(knowing::contains))
-              .toList());
+          Stream.concat(left.stream(), record.copies().stream().filter(knowing::contains)).toList(),
+          Optional.empty());
     requireAlone(record);
     Stream<String> known =
         Stream.concat(
@@ -46,9 +56,50 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
             Stream.concat(record.copies().stream(), Stream.of(record.storage()))
                 .filter(knowing::contains));
     Stream<String> proxies =
-        record.shipping().stream().flatMap(shipping -> shipping.allProxies().stream());
+        record.shipping().stream()
+            .flatMap(shipping -> shipping.allProxies().stream())
+            // A retired volume does not keep its proxies from leaving the group.
+            .filter(proxy -> record.retired().isEmpty() || knowing.contains(proxy));
     return new ClearVolumePlan(
-        head, record.volume(), record.storage(), Stream.concat(known, proxies).toList());
+        head,
+        record.volume(),
+        record.storage(),
+        Stream.concat(known, proxies).toList(),
+        Optional.empty());
+  }
+
+  /**
+   * Plans to retire a volume. Its proxies still deliver the changes that they hold.
+   *
+   * @param knowing names of the servers that know the volume
+   * @throws RefusedException see {@link #requireRetirable}
+   */
+  public static ClearVolumePlan retire(
+      Head head, ProtectionRecord record, Set<String> knowing, Instant now)
+      throws RefusedException {
+    requireRetirable(record);
+    return new ClearVolumePlan(
+        head,
+        record.volume(),
+        record.storage(),
+        record.storages().stream().filter(knowing::contains).toList(),
+        Optional.of(record.retired().isPresent() ? record : record.retiredAt(now)));
+  }
+
+  /**
+   * @throws RefusedException {@code unsupported} for a part of a virtual machine or a quarantined
+   *     copy, or {@code wrong-state} while a standby serves the volume
+   */
+  public static void requireRetirable(ProtectionRecord record) throws RefusedException {
+    requireAlone(record);
+    if (Names.isSetAside(record.volume()))
+      throw new RefusedException(
+          RefusalCode.UNSUPPORTED,
+          "%s is only a copy, and has no source".formatted(record.volume()));
+    if (record.source().machine().isPresent())
+      throw new RefusedException(
+          Refusal.of(RefusalCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
+              .next("to stop its backups and keep its points, see: backstay vm exclude --help"));
   }
 
   /**
@@ -76,6 +127,8 @@ public record ClearVolumePlan(Head head, String volume, String storage, List<Str
 
   @Override
   public String words() {
+    if (retired.isPresent())
+      return "release the source of %s on %s, and keep its points".formatted(volume, storage);
     if (Names.isSetAside(volume))
       return "delete %s at %s".formatted(volume, String.join(", ", servers));
     return servers.isEmpty()

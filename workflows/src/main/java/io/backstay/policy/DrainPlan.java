@@ -159,7 +159,7 @@ public record DrainPlan(
     private DrainPlan archive() throws RefusedException {
       String leaving = wanted.leaving();
       boolean isPrimary = record.primary().equals(leaving);
-      boolean getsLog = record.kind() == VolumeKind.LOGGED && record.archives().contains(leaving);
+      boolean getsLog = record.streamsTo(leaving);
       String to = wanted.to().orElseGet(() -> otherCopy().orElse(leaving));
       if (to.equals(leaving))
         throw refused(

@@ -19,7 +19,8 @@ import java.util.stream.Collectors;
  * @param missing names that match no volume; null means none
  * @param changes runs that must come first, so that the volumes follow their virtual machines (rule
  *     V14); the run then plans again
- * @param detached selected volumes that are left out, because their disk was detached or excluded
+ * @param detached selected volumes that are left out, because they are retired, or their disk was
+ *     detached or excluded
  */
 public record ForEachPlan(
     Head head,

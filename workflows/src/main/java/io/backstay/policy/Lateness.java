@@ -142,10 +142,12 @@ public record Lateness(
    * schedules do not count.
    */
   public List<Late> of(ProtectionRecord record, Facts facts, Instant now) {
-    if (facts
-        .at(record.storage())
-        .flatMap(one -> one.trouble(ReportedProblem.Kind.DETACHED))
-        .isPresent()) return List.of();
+    boolean needsNoPoints =
+        facts
+            .at(record.storage())
+            .map(source -> source.trouble(ReportedProblem.Kind.DETACHED).isPresent())
+            .orElse(record.retired().isPresent());
+    if (needsNoPoints) return List.of();
     List<Late> late = new ArrayList<>();
     for (ScheduleRecord schedule : schedules) {
       if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record))

@@ -265,7 +265,7 @@ public final class NewCopyChoice {
 
   /** Whether a copy from this archive can be continued with the volume's log (rule R5). */
   private boolean canFollowLog(ProtectionRecord record, String from) {
-    return record.archives().contains(from)
+    return record.streamsTo(from)
         && facts.up().contains(record.storage())
         && record.shipping().stream()
             .flatMap(one -> one.proxies().stream())

@@ -60,7 +60,7 @@ public record NewCopyPlan(
         record,
         to,
         step,
-        facts.up().contains(record.storage()),
+        record.retired().isEmpty() && facts.up().contains(record.storage()),
         stalledBackup(facts, record, atStorage).filter(_ -> step != Step.NOTHING),
         waiting);
   }

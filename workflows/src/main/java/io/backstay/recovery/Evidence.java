@@ -52,8 +52,14 @@ public record Evidence(
     <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected);
   }
 
+  /** Whether the volume is retired, and its storage server does not claim otherwise. */
+  public boolean isRetired() {
+    return record.retired().isPresent() && at(record.storage()).isEmpty();
+  }
+
   /** The queries that {@link #complete} sends; none if the storage server's copy is healthy. */
   public List<Command> questions() {
+    if (isRetired()) return List.of();
     String storage = record.storage();
     // The storage server's report on a VM disk is complete, and libvirt may be slow to answer.
     if (record.source().machine().isPresent() && at(storage).isPresent()) return List.of();

@@ -65,10 +65,12 @@ public final class Examination {
   public static Result of(Evidence evidence) {
     Examination examination = new Examination(evidence);
     examination.conditions.put(new Copy(Kind.RECORD, evidence.catalog()), evidence.itsRecord());
-    examination.source();
-    examination.log();
-    examination.record.standbys().forEach(one -> examination.standby(one.storage()));
-    examination.proxies().forEach(examination::spool);
+    if (!evidence.isRetired()) {
+      examination.source();
+      examination.log();
+      examination.record.standbys().forEach(one -> examination.standby(one.storage()));
+      examination.proxies().forEach(examination::spool);
+    }
     examination.record.copies().forEach(examination::archive);
     return new Result(
         new Conditions(examination.conditions, examination.coming, examination.newest()),
@@ -284,8 +286,7 @@ public final class Examination {
     if (deliveries(archive).anyMatch(one -> one.diffs() > 0)) coming.add(archive);
     Optional<String> gap = facts.chain().flatMap(Reply.ChainFacts::missing);
     Optional<Long> missed = missed(archive);
-    boolean isFed = record.archives().contains(archive) && record.kind() == VolumeKind.LOGGED;
-    if (!isFed || isBackedUpNow()) {
+    if (!record.streamsTo(archive) || isBackedUpNow()) {
       found(Kind.ARCHIVE, archive, Condition.FINE, "");
     } else if (late.isPresent()) {
       found(Kind.ARCHIVE, archive, Condition.OLD, words(archive, late.get()));

@@ -210,6 +210,7 @@ public final class Ways {
 
   /** A backup must not read an unhealthy source, or it could store zeroes as a point. */
   private Answer source() {
+    if (all.all(Kind.SOURCE).findAny().isEmpty()) return new Answer.NotNow("the volume is retired");
     Answer data = with(Kind.SOURCE, "and a backup would have to read it");
     boolean isServed =
         finding.kind() == Kind.LOG

@@ -79,7 +79,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final Schedules schedules;
   private final LateVolumes late;
   private final GapBackups gaps;
-  private final SourceChecks sources;
+  private final SourceVerifier sources;
   private final DamageRepairs repairs;
   private final AutomaticCopies copies;
   private final RunKeeper keeper;
@@ -108,7 +108,7 @@ public final class BackstayWorker implements AutoCloseable {
     this.schedules =
         new Schedules(new CatalogSchedules(servers), new TemporalSchedules(namespace, time), time);
     this.late = new LateVolumes(servers, registry, time);
-    this.sources = new SourceChecks(servers, Runs.on(namespace, time)::start);
+    this.sources = new SourceVerifier(servers, Runs.on(namespace, time)::start);
     this.gaps = new GapBackups(servers, Runs.on(namespace, time)::start);
     this.repairs = new DamageRepairs(servers, Runs.on(namespace, time)::start, time);
     this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);

@@ -6,7 +6,6 @@ import io.backstay.model.Signed;
 import io.backstay.policy.ChangePrimaryPlan;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
-import java.util.List;
 import java.util.Objects;
 
 /**
@@ -77,7 +76,7 @@ public interface ChangePrimary extends Run {
     private Result changed(Input input, long epoch) {
       ChangePrimaryPlan plan = steps.plan(choices -> choices.changePrimary(input));
       Signed signed = steps.writeRecord(epoch, plan.record());
-      for (String server : List.of(input.to(), plan.record().storage()))
+      for (String server : plan.record().withStorage(input.to()))
         steps.tell(
             server,
             "primary/" + server,

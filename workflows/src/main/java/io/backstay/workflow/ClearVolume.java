@@ -14,22 +14,29 @@ import org.jspecify.annotations.Nullable;
  * Stops protecting a volume and deletes all its points. Requires operator approval (rule U3). The
  * volume's data is kept unless the input says otherwise. For a few days, {@link Undelete} can
  * recover the volume.
+ *
+ * <p>With {@code keepPoints}, the volume is only retired: it leaves its storage server, but stays
+ * on its archives.
  */
 @WorkflowInterface
 public interface ClearVolume extends Run {
   /**
    * @param deleteData true to also delete the data file of a logged volume, if Backstay created it;
    *     null for false
+   * @param keepPoints true to retire the volume; null for false
    */
-  record Input(String volume, Boolean deleteData) implements RunInput<Result> {
+  record Input(String volume, Boolean deleteData, Boolean keepPoints) implements RunInput<Result> {
     public Input {
       Names.require("volume", volume);
       if (Boolean.FALSE.equals(deleteData)) deleteData = null;
+      if (Boolean.FALSE.equals(keepPoints)) keepPoints = null;
+      if (keepPoints != null && deleteData != null)
+        throw new IllegalArgumentException("'keepPoints' cannot be combined with 'deleteData'");
     }
 
     /** Creates a request that keeps the data. */
     public Input(String volume) {
-      this(volume, null);
+      this(volume, null, null);
     }
 
     /** The work that each server performs. */
@@ -44,6 +51,8 @@ public interface ClearVolume extends Run {
 
     @Override
     public String summary() {
+      if (keepPoints != null)
+        return "retire volume %s, keep its points and its data".formatted(volume);
       return "clear volume %s, destroy its points%s"
           .formatted(volume, deleteData == null ? ", keep its data" : " and delete its data");
     }

@@ -3,6 +3,7 @@ package io.backstay.workflow;
 import io.backstay.activity.OperationActivities.Order;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.Signed;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ClearVolumePlan;
 import java.time.Instant;
@@ -10,7 +11,8 @@ import java.util.Optional;
 
 /**
  * Under a reservation, removes the volume from the archives, storage server and proxies. The record
- * is deleted last, so a rerun can complete an interrupted run.
+ * is deleted last, so a rerun can complete an interrupted run. To retire a volume, only the storage
+ * server removes it, and the record is updated instead.
  */
 public final class ClearVolumeWorkflow extends StepwiseRun implements ClearVolume {
   public ClearVolumeWorkflow() {
@@ -43,6 +45,11 @@ public final class ClearVolumeWorkflow extends StepwiseRun implements ClearVolum
     }
     if (Names.isSetAside(plan.volume()))
       return new Result(plan.volume(), points, bytes, null, null);
+    if (plan.retired().isPresent()) {
+      Signed signed = steps.writeRecord(epoch, plan.retired().get());
+      for (String archive : plan.retired().get().copies()) steps.tell(archive, epoch, signed);
+      return new Result(plan.volume(), 0, 0, data.orElse(null), null);
+    }
     String removing = "remove the record of " + plan.volume();
     steps.notes().at(removing);
     steps.call(() -> {

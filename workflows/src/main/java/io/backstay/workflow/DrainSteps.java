@@ -9,7 +9,6 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.DrainPlan;
 import io.temporal.workflow.Workflow;
 import java.time.Duration;
-import java.util.List;
 
 /** The steps of {@link DrainVolume}. For workflow code only. */
 final class DrainSteps {
@@ -56,7 +55,7 @@ final class DrainSteps {
   /** The storage server and primary archive get the new record now; other servers get it later. */
   static void tell(RunSteps steps, DrainPlan plan, long epoch, Signed signed, String step) {
     ProtectionRecord record = plan.record();
-    for (String server : List.of(record.storage(), record.primary()))
+    for (String server : record.withStorage(record.primary()).reversed())
       steps.tell(
           server,
           step + "/" + server,

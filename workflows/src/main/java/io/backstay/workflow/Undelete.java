@@ -89,6 +89,8 @@ public interface Undelete extends Run {
     private Result bringBack(UndeletePlan plan, Signed signed, long epoch) {
       for (String archive : plan.archives()) add(archive, signed, epoch);
       String storage = plan.record().storage();
+      if (plan.record().retired().isPresent())
+        return new Result(plan.volume(), plan.archives(), storage, "the volume is retired");
       String trouble = null;
       try {
         add(storage, signed, epoch);

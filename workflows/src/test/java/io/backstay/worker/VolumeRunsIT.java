@@ -10,6 +10,7 @@ import io.backstay.wire.Command;
 import io.backstay.workflow.AddVolume;
 import io.backstay.workflow.ClearVolume;
 import io.backstay.workflow.DeletePoint;
+import io.backstay.workflow.ForEachVolume;
 import io.temporal.common.WorkflowExecutionHistory;
 import java.time.Duration;
 import java.util.List;
@@ -113,6 +114,17 @@ class VolumeRunsIT {
         .filteredOn(call -> call.endsWith(" Start"))
         .containsExactly("a0 Start", "s0 Start", "p0 Start");
     assertThat(group.servers.isProtected("vol1")).isFalse();
+  }
+
+  @Test
+  void aRetiredVolumeLeavesOnlyItsStorageServerAndGetsNoMoreBackups() throws Exception {
+    group.completed(new ClearVolume.Input("vol0", null, true), ClearVolume.Result.class);
+    assertThat(group.servers.isAt("s0", "vol0")).isFalse();
+    assertThat(group.servers.isAt("a0", "vol0")).isTrue();
+    assertThat(group.servers.isProtected("vol0")).isTrue();
+    var backups = new ForEachVolume.Input("vol0", "FullBackup", null);
+    assertThat(group.completed(backups, ForEachVolume.Result.class).nothingToDo())
+        .containsExactly("vol0");
   }
 
   @Test

@@ -48,7 +48,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new ClearVolume.Input(volume, deleteData ? true : null);
+    var input = new ClearVolume.Input(volume, deleteData, null);
     GroupClient client = shell.client();
     ClearEffect effect = client.volumes().previewClear(input);
     if (dryRun) {
@@ -96,6 +96,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
           "kept; the file %s is renamed, or deleted if it was never written to"
               .formatted(effect.path());
       case DELETED -> effect.path() + " is DELETED after 7 days, or sooner if the disk fills up";
+      case RELEASED -> "not affected, because the volume is retired";
       case UNKNOWN ->
           effect.path()
               + "; the storage server does not answer, so Backstay cannot tell whether the"

@@ -22,7 +22,7 @@ final class DetachCommand extends VolumeCommand {
   @Option(
       names = "--force",
       description =
-          "Detach even if the device is in use or the storage server is down. Its users get I/O errors, and lose whatever they have not written yet.")
+          "Detach even if the device is in use or the storage server is down. Its users get I/O errors, and lose whatever they have not written yet. A storage server that is frozen and blocks this is killed.")
   private boolean force;
 
   record Detached(String volume, boolean wasAttached) {}
@@ -51,6 +51,10 @@ final class DetachCommand extends VolumeCommand {
       if (attachment.ownMount().isPresent()) OwnMount.requireResponsive(shell, volume);
       attachment.release();
     }
-    attachment.detach();
+    attachment.detach(storage -> {
+      if (!force) return;
+      shell.note(storage + " is frozen and blocks the device; killing it, so that it is restarted");
+      shell.localGroup().processes().kill(storage);
+    });
   }
 }

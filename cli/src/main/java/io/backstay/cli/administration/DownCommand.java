@@ -35,6 +35,12 @@ public final class DownCommand extends ShellCommand {
           "Do not ask for confirmation, even if clients will" + " lose access to their disks.")
   private boolean yes;
 
+  @Option(
+      names = "--if-stopped",
+      hidden = true,
+      description = "For systemd: if the group is not running, only disconnect its devices.")
+  private boolean ifStopped;
+
   record Stopped(String directory, List<String> stillRunning) {}
 
   @Override
@@ -42,6 +48,12 @@ public final class DownCommand extends ShellCommand {
     GroupFile file = shell.localGroup().read();
     Output output = shell.output();
     Group group = shell.localGroup().processes();
+    if (ifStopped) {
+      // No server will come back, so unmounting would wait for a day.
+      if (!group.lives(file) && shell.attachments().isShuttingDown())
+        shell.attachments().disconnectAll();
+      return 0;
+    }
     if (!yes)
       new Confirmation(shell)
           .disconnect(usedDisks(group, file), "stop the group in " + shell.layout().directory());

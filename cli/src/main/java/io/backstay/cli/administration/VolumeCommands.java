@@ -42,6 +42,7 @@ public final class VolumeCommands {
             .addSubcommand(new SetVolumeCommand().in(shell))
             .addSubcommand(new Resize().in(shell))
             .addSubcommand(new AdoptCommand().in(shell))
+            .addSubcommand(new RetireVolumeCommand().in(shell))
             .addSubcommand(new ClearVolumeCommand().in(shell))
             .addSubcommand(StandbyCommands.of(shell))
             .addSubcommand(new HookCommand().in(shell))
@@ -79,7 +80,8 @@ public final class VolumeCommands {
       volume
           .proven()
           .ifPresent(time -> lines.add("  proven:   matched the source at " + Quantity.time(time)));
-      lines.add("  device:   %s, read by %s".formatted(volume.device(), volume.storage()));
+      String use = volume.state().equals(StatusReport.RETIRED) ? "released" : "read";
+      lines.add("  device:   %s, %s by %s".formatted(volume.device(), use, volume.storage()));
       volume.attachment().ifPresent(device -> lines.add("  attached: " + text(device)));
       lines.add("  nbd:      " + volume.nbdUri().orElseGet(() -> notServed(volume)));
       if (volume.attachment().isEmpty())

@@ -284,16 +284,14 @@ public final class ResultTexts {
         "%d points destroyed, %s freed".formatted(r.pointsDestroyed(), bytes(r.bytesFreed()));
     if (Names.isSetAside(r.volume()))
       return "%s: deleted, %s; the volume itself is unchanged".formatted(r.volume(), destroyed);
-    return "%s: cleared, %s; %s"
+    return "%s: cleared, %s%s"
         .formatted(
             r.volume(),
             r.recoverableUntil() == null || r.pointsDestroyed() == 0
                 ? destroyed
                 : "%d points deleted, recoverable until %s; to recover them: backstay undelete %s"
                     .formatted(r.pointsDestroyed(), time(r.recoverableUntil()), r.volume()),
-            r.data() == null
-                ? "the volume was never written to, so no data remains"
-                : "the volume's data is in " + r.data() + aboutData);
+            r.data() == null ? "" : "; the volume's data is in " + r.data() + aboutData);
   }
 
   private static String text(Drain.Result r) {

@@ -74,7 +74,7 @@ class RunAnswersTest {
       Arguments.of(
           "volume-clear",
           new ClearVolume.Result("log0", 32, 1 << 20, null, null),
-          "log0: cleared, 32 points destroyed, 1.0 MiB freed; the volume was never written to, so no data remains"),
+          "log0: cleared, 32 points destroyed, 1.0 MiB freed"),
       Arguments.of(
           "volume-clear",
           new ClearVolume.Result("log0", 32, 1 << 20, "/srv/x", T0),

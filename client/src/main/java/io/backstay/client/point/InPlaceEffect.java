@@ -60,6 +60,7 @@ public record InPlaceEffect(
       Optional<String> remounted)
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = VolumeRecords.find(servers, volume);
+    record.requireActive();
     DryRunObstacles obstacles = new DryRunObstacles();
     obstacles.check(
         () -> RestoreInPlace.requireNoStandby(record, standby -> isLost(servers, standby, volume)));

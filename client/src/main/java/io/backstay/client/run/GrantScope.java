@@ -34,8 +34,10 @@ public record GrantScope(String command, String target, Optional<String> server)
     return switch (input) {
       case ClearVolume.Input clear -> {
         boolean deletesData = Boolean.TRUE.equals(clear.deleteData());
-        yield new GrantScope(
-            "clear-volume", Work.ClearVolume.target(deletesData), Optional.empty());
+        // No archive may accept the grant of a volume that keeps its points.
+        Optional<String> server =
+            Optional.ofNullable(clear.keepPoints()).map(_ -> record.storage());
+        yield new GrantScope("clear-volume", Work.ClearVolume.target(deletesData), server);
       }
       case ChangeStandby.Input change ->
           new GrantScope(

@@ -25,7 +25,7 @@ public record UsedDisks(List<String> lines) {
 
   /** How long the servers will be unavailable. */
   public enum Outage {
-    /** A few seconds, which attached devices ride out. */
+    /** A few seconds. Attached devices queue their requests, so they count as unaffected. */
     RESTART,
     STOP
   }

@@ -110,7 +110,10 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
   /** The old points of a detached disk do not make its VM's backup old. */
   private static List<Volume> attached(List<Volume> volumes) {
     List<Volume> attached =
-        volumes.stream().filter(one -> !one.state().equals(StatusReport.DETACHED)).toList();
+        volumes.stream()
+            .filter(
+                one -> !Set.of(StatusReport.DETACHED, StatusReport.RETIRED).contains(one.state()))
+            .toList();
     return attached.isEmpty() ? volumes : attached;
   }
 

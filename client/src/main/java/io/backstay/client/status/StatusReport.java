@@ -219,7 +219,7 @@ public record StatusReport(
 
   /**
    * @param state from the storage server's state table; UNKNOWN if it is unreachable; DETACHED for
-   *     a VM disk that needs no new points
+   *     a VM disk that needs no new points; RETIRED for a volume without a source
    * @param nbdUri present for a logged volume while it is served
    * @param attachment present if the volume is a block device on its storage server's host
    * @param clients the connected NBD clients, apart from that device
@@ -271,6 +271,7 @@ public record StatusReport(
       Hops.AtArchive archive = hops.archive(primary);
       if (archive.state() != State.UP) return Protection.UNKNOWN;
       if (newestRestorable.isEmpty()) return Protection.NONE;
+      if (state.equals(RETIRED)) return Protection.RETIRED;
       if (kind == VolumeKind.PLAIN) return Protection.FULL_BACKUPS;
       if (state.equals(State.UNKNOWN.name())) return Protection.UNKNOWN;
       boolean followed = state.startsWith(FOLLOWED) && log.map(Log::protectedNow).orElse(true);
@@ -322,6 +323,9 @@ public record StatusReport(
   /** The state of a volume whose disk was detached from its VM, or excluded (rule V14). */
   public static final String DETACHED = "DETACHED";
 
+  /** The state of a volume that has released its source and keeps its points. */
+  public static final String RETIRED = "RETIRED";
+
   /** The points in time to which the primary archive can restore a volume. */
   public enum Protection {
     /** Any moment, up to a few seconds ago. */
@@ -330,6 +334,8 @@ public record StatusReport(
     FULL_BACKUPS,
     /** Only older moments, because this volume's log is not currently reaching the archive. */
     INTERRUPTED,
+    /** Only moments before the volume was retired. */
+    RETIRED,
     /** Nothing can be restored. */
     NONE,
     /** Unknown, because a server did not respond. */

@@ -37,12 +37,7 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
             .map(Reply.VolumeFacts::sizeBytes)
             .filter(bytes -> bytes > 0)
             .orElse(record.sizeBytes()),
-        source
-            .map(facts ->
-                facts.trouble(ReportedProblem.Kind.DETACHED).isPresent()
-                    ? StatusReport.DETACHED
-                    : facts.state())
-            .orElse(StatusReport.State.UNKNOWN.name()),
+        state(source),
         log.map(Reply.LogFacts::nbdUri),
         source.flatMap(Reply.VolumeFacts::attachment),
         log.map(Reply.LogFacts::clients).orElse(List.of()),
@@ -60,6 +55,14 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
         record.standbys().stream().map(this::standby).toList(),
         hops,
         problems);
+  }
+
+  private String state(Optional<Reply.VolumeFacts> source) {
+    boolean isKnownToStorage = source.filter(facts -> facts.recordVersion() > 0).isPresent();
+    if (record.retired().isPresent() && !isKnownToStorage) return StatusReport.RETIRED;
+    if (source.isEmpty()) return StatusReport.State.UNKNOWN.name();
+    boolean isDetached = source.get().trouble(ReportedProblem.Kind.DETACHED).isPresent();
+    return isDetached ? StatusReport.DETACHED : source.get().state();
   }
 
   private StatusReport.Standby standby(Standby standby) {
@@ -149,6 +152,7 @@ record VolumeView(ProtectionRecord record, VolumeAnswers heard, List<Problem> pr
   }
 
   private List<String> fedBy(String server) {
+    if (record.retired().isPresent()) return List.of("nothing");
     List<String> feeding = new ArrayList<>();
     boolean isReplica = record.replicas().contains(server);
     if (!isReplica && record.shipping().isPresent()) feeding.add("the log");

@@ -42,6 +42,8 @@ public record ClearEffect(
     RENAMED,
     /** The data file is deleted after 7 days, or when the disk is full. */
     DELETED,
+    /** The volume is retired, so the data no longer belongs to it. */
+    RELEASED,
     /** The storage server is unreachable. */
     UNKNOWN
   }
@@ -55,6 +57,7 @@ public record ClearEffect(
   static ClearEffect of(Servers servers, String volume, boolean deleteData)
       throws RefusedException, IOException, InterruptedException {
     ProtectionRecord record = VolumeRecords.find(servers, volume);
+    if (deleteData) record.requireActive();
     if (deleteData && record.kind() == VolumeKind.PLAIN)
       throw new RefusedException(
           Refusal.of(RefusalCode.NEEDS_LOG, "Backstay never deletes the source of a plain volume")
@@ -62,7 +65,7 @@ public record ClearEffect(
               .found("the data is in " + record.device())
               .next("omit --delete-data; if you no longer need the source, delete it manually"));
     DryRunObstacles obstacles = new DryRunObstacles();
-    if (!Names.isSetAside(volume)) {
+    if (!Names.isSetAside(volume) && record.retired().isEmpty()) {
       obstacles.check(() -> ClearVolumePlan.requireAlone(record));
       obstacles.check(() -> ConnectedClients.requireNone(servers, record.storage(), volume));
     }
@@ -95,6 +98,7 @@ public record ClearEffect(
 
   private static Fate data(Servers servers, ProtectionRecord record, boolean deleteData)
       throws RefusedException, IOException, InterruptedException {
+    if (record.retired().isPresent()) return Fate.RELEASED;
     if (record.kind() == VolumeKind.PLAIN || Names.isSetAside(record.volume())) return Fate.STAYS;
     String own;
     try {

@@ -86,6 +86,7 @@ public final class Serving {
   }
 
   private String storage(ProtectionRecord record, String storage) throws RefusedException {
+    record.requireActive();
     if (storage == null) return record.storage();
     if (record.storages().contains(storage)) return storage;
     throw new RefusedException(

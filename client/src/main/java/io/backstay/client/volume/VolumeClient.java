@@ -185,6 +185,7 @@ public final class VolumeClient {
   /** The volume's paths. Clearing revoked their permission, so they need a new one (rule U2). */
   private static List<String> places(Servers servers, ProtectionRecord record)
       throws IOException, InterruptedException {
+    if (record.retired().isPresent()) return List.of();
     String node = servers.catalog().server(record.storage()).orElseThrow().node();
     return Stream.concat(Stream.of(record.device()), record.log().stream().map(LogPlan::path))
         .map(path -> PathPermission.place(node, path))

@@ -6,6 +6,7 @@ import io.backstay.device.Tools;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.nbd.ContentId;
 import io.backstay.nbd.UnixDoor;
 import io.backstay.seam.Time;
 import io.backstay.storage.Attachments;
@@ -28,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a {@link DeviceKeeper} in the storage server for each attached volume, each on its own
+ * Runs a {@link DeviceReconciler} in the storage server for each attached volume, each on its own
  * thread. Needs nothing but this host: no catalog, proxy, archive or Temporal (rule AT4).
  *
  * <p>The server itself never opens a device or a file on it. If it were killed during such a call,
@@ -43,7 +44,8 @@ public final class DeviceController implements Attachments {
   private final MountService mounts;
   private final UnixDoor door;
   private final Time time;
-  private final Map<String, DeviceKeeper> keepers = new ConcurrentHashMap<>();
+  private final Map<String, DeviceReconciler> reconcilers = new ConcurrentHashMap<>();
+  private final Map<String, Long> generations = new ConcurrentHashMap<>();
   private volatile boolean stopped;
 
   /**
@@ -60,8 +62,8 @@ public final class DeviceController implements Attachments {
   /** A device is kept connected even if its attachment's file is lost, because it may be in use. */
   @Override
   public void start() throws IOException {
-    for (String volume : store.volumes()) keeper(volume);
-    for (AttachedDevice device : devices.all()) keeper(device.id().volume());
+    for (String volume : store.volumes()) reconciler(volume);
+    for (AttachedDevice device : devices.all()) reconciler(device.id().volume());
   }
 
   @Override
@@ -69,8 +71,8 @@ public final class DeviceController implements Attachments {
     stopped = true;
   }
 
-  private DeviceKeeper keeper(String volume) {
-    return keepers.computeIfAbsent(
+  private DeviceReconciler reconciler(String volume) {
+    return reconcilers.computeIfAbsent(
         volume,
         _ -> {
           try {
@@ -78,56 +80,80 @@ public final class DeviceController implements Attachments {
           } catch (IOException e) {
             LOG.warn("this server is not protected from the OOM killer: {}", e.getMessage());
           }
-          DeviceKeeper keeper = new DeviceKeeper(volume, store, devices, door, time);
-          time.fork("device of " + volume, () -> watch(volume, keeper));
-          return keeper;
+          DeviceReconciler reconciler =
+              new DeviceReconciler(
+                  volume, store, devices, door, () -> generations.getOrDefault(volume, 0L), time);
+          time.fork("device of " + volume, () -> watch(volume, reconciler));
+          return reconciler;
         });
   }
 
-  private void watch(String volume, DeviceKeeper keeper) {
+  private void watch(String volume, DeviceReconciler reconciler) {
     try {
       do {
         time.sleep(CHECK_INTERVAL);
         refresh(volume);
       } while (!stopped
-          && keepers.computeIfPresent(volume, (_, kept) -> isDetached(kept) ? null : kept)
-              == keeper);
+          && reconcilers.computeIfPresent(volume, (_, kept) -> isDetached(kept) ? null : kept)
+              == reconciler);
+      if (!stopped) reconciler.dropOrphanedConnection();
+    } catch (IOException e) {
+      LOG.warn("cannot examine the device of {}: {}", volume, e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
-  private static boolean isDetached(DeviceKeeper keeper) {
+  private static boolean isDetached(DeviceReconciler reconciler) {
     try {
-      return keeper.isDetached();
+      return reconciler.isDetached();
     } catch (IOException e) {
       return false;
     }
   }
 
   @Override
+  public void opened(String volume, ContentId content, long generation) throws IOException {
+    generations.put(volume, generation);
+    Optional<AttachedDevice> device = device(volume, content);
+    if (device.isPresent()) HostDevices.setGeneration(device.get(), generation);
+  }
+
+  @Override
+  public boolean hasSeenLater(String volume, ContentId content, long generation)
+      throws IOException {
+    Optional<AttachedDevice> device = device(volume, content);
+    return device.isPresent() && HostDevices.generation(device.get()) > generation;
+  }
+
+  private Optional<AttachedDevice> device(String volume, ContentId content) throws IOException {
+    if (!reconcilers.containsKey(volume)) return Optional.empty();
+    return devices.find(volume).filter(device -> device.id().contentId().equals(content.value()));
+  }
+
+  @Override
   public void refresh(String volume) {
-    DeviceKeeper keeper = keepers.get(volume);
-    if (keeper == null || stopped) return;
+    DeviceReconciler reconciler = reconcilers.get(volume);
+    if (reconciler == null || stopped) return;
     try {
       // Mounting reads from the device, so it must not hold up the thread that reconnects it.
-      if (keeper.reconcile()) time.fork("mount " + volume, () -> mount(volume));
+      if (reconciler.reconcile()) time.fork("mount " + volume, () -> mount(volume, reconciler));
     } catch (RefusedException | IOException | RuntimeException e) {
-      keeper.failed(e);
+      reconciler.failed(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
   /** Only a new device is mounted, so that an administrator can unmount a volume for repairs. */
-  private void mount(String volume) {
+  private void mount(String volume, DeviceReconciler reconciler) {
     try {
       Optional<Attachment> attachment = store.find(volume);
       Optional<AttachedDevice> device = devices.find(volume);
       if (attachment.isPresent() && device.isPresent())
         mounts.mount(attachment.get(), device.get().disk());
     } catch (RefusedException | IOException e) {
-      LOG.error("volume {} could not be mounted: {}", volume, e.getMessage());
+      reconciler.mountFailed(e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -139,12 +165,12 @@ public final class DeviceController implements Attachments {
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "the volume has no attachment on this host")
               .next("on the volume's host, run: backstay volume attach " + volume));
-    keeper(volume).reconcile();
+    reconciler(volume).reconcile();
   }
 
   @Override
   public void disconnect(String volume) throws IOException, InterruptedException {
-    if (keepers.containsKey(volume)) devices.destroy(volume);
+    if (reconcilers.containsKey(volume)) devices.destroy(volume);
   }
 
   @Override
@@ -156,13 +182,13 @@ public final class DeviceController implements Attachments {
 
   @Override
   public Map<String, AttachmentStatus> status(Predicate<String> volumes) throws IOException {
-    Map<String, DeviceKeeper> selected = new TreeMap<>(keepers);
+    Map<String, DeviceReconciler> selected = new TreeMap<>(reconcilers);
     selected.keySet().removeIf(volumes.negate());
     if (selected.isEmpty()) return Map.of();
     DiskUsers users = new DiskUsers();
     Map<String, AttachmentStatus> all = new TreeMap<>();
-    selected.forEach((volume, keeper) -> {
-      if (!isDetached(keeper)) all.put(volume, keeper.status(users));
+    selected.forEach((volume, reconciler) -> {
+      if (!isDetached(reconciler)) all.put(volume, reconciler.status(users));
     });
     return all;
   }

@@ -75,7 +75,7 @@ record HostDevices(String owner, Tools tools) {
                 "use a group that root has started. Other users can connect NBD clients to the address in 'backstay volume show'"));
   }
 
-  /** The driver of an existing device. */
+  /** The driver that created this device: FUSE for a loop device, otherwise kernel NBD. */
   DeviceDriver driverOf(AttachedDevice device) throws IOException {
     if (device.disk().isLoop()) return new FuseDriver(tools);
     return new KernelDriver(
@@ -167,6 +167,30 @@ record HostDevices(String owner, Tools tools) {
   void destroy(String volume) throws IOException, InterruptedException {
     Optional<AttachedDevice> device = find(volume);
     if (device.isPresent()) destroy(device.get());
+  }
+
+  /** The generation with which the device last worked; 0 if unknown. */
+  static long generation(AttachedDevice device) throws IOException {
+    try {
+      String[] words = Files.readString(generationFile(device)).strip().split(" ");
+      return words[0].equals(device.id().serial()) ? Long.parseLong(words[1]) : 0;
+    } catch (NoSuchFileException e) {
+      return 0;
+    }
+  }
+
+  /** Stored in /run, because it must outlive a rollback of the server's directory. */
+  static void setGeneration(AttachedDevice device, long generation) throws IOException {
+    createPublic(RUNTIME);
+    createPublic(PROPERTIES);
+    SmallFile.replace(
+        generationFile(device),
+        "%s %d\n".formatted(device.id().serial(), generation).getBytes(StandardCharsets.UTF_8),
+        PosixFilePermissions.fromString("rw-r--r--"));
+  }
+
+  private static Path generationFile(AttachedDevice device) {
+    return PROPERTIES.resolve(device.disk().name() + ".generation");
   }
 
   private static String tombstone(BackendId id) {

@@ -6,8 +6,10 @@ import io.backstay.device.Tools;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.seam.Gate;
 import io.backstay.seam.Time;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +27,11 @@ public final class LocalAttachment {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
+  /** A working server closes the connection of a detached device within a second. */
+  private static final Duration DISCONNECT_TIMEOUT = Duration.ofSeconds(15);
+
   private final String volume;
+  private final String storage;
   private final AttachmentStore store;
   private final HostDevices devices;
   private final MountService mounts;
@@ -37,13 +43,19 @@ public final class LocalAttachment {
     void attach() throws RefusedException, IOException, InterruptedException;
   }
 
-  LocalAttachment(String volume, Path server, Tools tools, Time time) {
+  LocalAttachment(String volume, String storage, Path server, Tools tools, Time time) {
     this.volume = volume;
+    this.storage = storage;
     this.store = new AttachmentStore(server);
     this.devices = new HostDevices(store.owner(), tools);
     this.mounts = MountService.of(server, tools);
     this.tools = tools;
     this.time = time;
+  }
+
+  /** Kills the storage server with this name. */
+  public interface Killer {
+    void kill(String storage) throws IOException, InterruptedException;
   }
 
   /** Whether the volume is attached, or is supposed to be. */
@@ -204,17 +216,36 @@ public final class LocalAttachment {
   /**
    * Removes the attachment and the device, whose requests fail if it is still in use. The setting
    * goes first, because the server would otherwise create a new device.
+   *
+   * @param ifFrozen called if the server neither reads from its socket nor closes it, in which case
+   *     the kernel cannot disconnect the device
    */
-  public void detach() throws RefusedException, IOException, InterruptedException {
+  public void detach(Killer ifFrozen) throws RefusedException, IOException, InterruptedException {
     HostDevices.requireRoot();
     Optional<Path> mounted = ownMount();
     store.remove(volume);
-    devices.destroy(volume);
+    Gate done = time.gate();
+    time.fork("watch " + storage, () -> killUnless(done, ifFrozen));
+    try {
+      devices.destroy(volume);
+    } finally {
+      done.open();
+    }
     if (mounted.isPresent()) tools.succeeds("umount", "--lazy", mounted.get().toString());
     mounts.uninstall(volume);
   }
 
-  /** Writes the cached data of the device and its file systems. The volume must be served. */
+  private void killUnless(Gate done, Killer killer) {
+    try {
+      if (!done.await(DISCONNECT_TIMEOUT)) killer.kill(storage);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Syncs the device and its file systems. Blocks while the storage server is unavailable. */
   private void flush() throws IOException, InterruptedException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return;

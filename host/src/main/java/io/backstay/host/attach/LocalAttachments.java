@@ -29,6 +29,7 @@ public record LocalAttachments(Layout layout, GroupFile group, Tools tools, Time
    */
   public LocalAttachment of(ProtectionRecord record) throws RefusedException, IOException {
     String volume = record.volume();
+    record.requireActive();
     if (record.kind() != VolumeKind.LOGGED)
       throw new RefusedException(
           Refusal.of(RefusalCode.NEEDS_LOG, "only logged volumes can be attached")
@@ -50,7 +51,8 @@ public record LocalAttachments(Layout layout, GroupFile group, Tools tools, Time
    * @throws RefusedException {@code unsupported} if the storage server is on another host
    */
   public LocalAttachment of(String volume, String storage) throws RefusedException, IOException {
-    if (group.has(storage)) return new LocalAttachment(volume, directory(storage), tools, time);
+    if (group.has(storage))
+      return new LocalAttachment(volume, storage, directory(storage), tools, time);
     throw wrongHost(storage + " is on another host");
   }
 
@@ -67,7 +69,7 @@ public record LocalAttachments(Layout layout, GroupFile group, Tools tools, Time
   public Optional<LocalAttachment> find(String volume) throws IOException {
     for (ServerRecord storage : group.servers(Role.STORAGE)) {
       LocalAttachment attachment =
-          new LocalAttachment(volume, directory(storage.name()), tools, time);
+          new LocalAttachment(volume, storage.name(), directory(storage.name()), tools, time);
       if (attachment.exists()) return Optional.of(attachment);
     }
     return Optional.empty();
@@ -119,7 +121,7 @@ public record LocalAttachments(Layout layout, GroupFile group, Tools tools, Time
     for (ServerRecord storage : group.servers(Role.STORAGE)) {
       Path server = directory(storage.name());
       for (String volume : new AttachmentStore(server).volumes())
-        all.add(new LocalAttachment(volume, server, tools, time));
+        all.add(new LocalAttachment(volume, storage.name(), server, tools, time));
     }
     return all;
   }

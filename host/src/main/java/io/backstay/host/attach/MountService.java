@@ -27,7 +27,7 @@ record MountService(Optional<SystemdUnits> units, Tools tools) {
         tools);
   }
 
-  /** Makes the device and its mount part of the host's boot and shutdown. */
+  /** Installs the systemd units that mount the volume at boot. Does nothing without systemd. */
   void install(Attachment attachment) throws RefusedException, IOException, InterruptedException {
     if (units.isPresent()) units.get().install(attachment);
   }

@@ -57,7 +57,7 @@ record SystemdUnits(Tools tools) {
       Options=%s
       """;
 
-  /** Empty unless systemd starts this group at boot. */
+  /** Returns empty unless this is the group that the package's backstay.service starts. */
   static Optional<SystemdUnits> of(Layout layout, Tools tools) {
     boolean isPackaged =
         layout.directory().equals(ServerUser.PACKAGED_GROUP)

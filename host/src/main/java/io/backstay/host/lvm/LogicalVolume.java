@@ -44,7 +44,7 @@ record LogicalVolume(String group, String name, Tools tools) {
     return matches("data_percent>=%1$d||metadata_percent>=%1$d".formatted(POOL_PERCENT_MAX));
   }
 
-  /** Whether a classic snapshot has run out of space, after which it cannot be read. */
+  /** Whether this is a non-thin snapshot that LVM has invalidated because it ran out of space. */
   boolean isInvalid() throws IOException, InterruptedException {
     return matches("lv_snapshot_invalid=1");
   }

@@ -1,2 +1,2 @@
-/** Snapshots from which plain volumes on LVM are backed up. */
+/** Temporary LVM snapshots, which let a backup read a logical volume that is in use. */
 package io.backstay.host.lvm;

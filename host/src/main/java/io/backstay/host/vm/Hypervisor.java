@@ -1,6 +1,7 @@
 package io.backstay.host.vm;
 
 import io.backstay.device.Tools;
+import io.backstay.host.attach.HiddenDisks;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.lvm.LvmSnapshots;
 import io.backstay.model.MachineFacts;
@@ -77,7 +78,15 @@ public final class Hypervisor implements MachineHost {
     this.time = time;
     this.snapshots = new LvmSnapshots(owner, files, tools, time);
     this.devices =
-        new VmDevices(files, libvirt, hooks, cuts, snapshots, inventory, this::isApproved);
+        new VmDevices(
+            files,
+            libvirt,
+            hooks,
+            cuts,
+            snapshots,
+            new HiddenDisks(owner, tools),
+            inventory,
+            this::isApproved);
   }
 
   /** The host's files and devices, and the disks of its VMs under paths such as /vm:UUID/vda. */

@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import io.backstay.host.attach.HiddenDisks;
 import io.backstay.host.hook.Hooks;
 import io.backstay.host.lvm.LvmSnapshots;
 import io.backstay.model.VmDisk;
@@ -13,6 +14,9 @@ import io.backstay.seam.UnusablePathException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -23,7 +27,10 @@ import java.util.Set;
  * view.
  */
 final class VmDevices implements Devices {
+  private static final Path DEFINITIONS = Path.of("/etc/libvirt/qemu");
+
   private final Devices files;
+  private final HiddenDisks hiddenDisks;
   private final Hooks hooks;
   private final Libvirt libvirt;
   private final Cuts cuts;
@@ -46,9 +53,11 @@ final class VmDevices implements Devices {
       Hooks hooks,
       Cuts cuts,
       LvmSnapshots snapshots,
+      HiddenDisks hiddenDisks,
       Inventory inventory,
       Approvals approvals) {
     this.files = files;
+    this.hiddenDisks = hiddenDisks;
     this.hooks = hooks;
     this.libvirt = libvirt;
     this.cuts = cuts;
@@ -104,25 +113,31 @@ final class VmDevices implements Devices {
     return Optional.empty();
   }
 
-  /** With UUIDs and labels resolved. findmnt fails if the file has no entries. */
-  private List<String> fstabSources() throws InterruptedException {
-    try {
-      String table =
-          libvirt.tools().run("findmnt", "--fstab", "--evaluate", "--json", "--output=SOURCE");
-      return Cbor.json().readTree(table).findValuesAsText("source");
-    } catch (IOException e) {
-      return List.of();
-    }
+  /** With UUIDs and labels resolved. */
+  private List<String> fstabSources() throws IOException, InterruptedException {
+    if (!Files.exists(Path.of("/etc/fstab"))) return List.of();
+    String table =
+        libvirt.tools().search("findmnt", "--fstab", "--evaluate", "--json", "--output=SOURCE");
+    return Cbor.json().readTree(table).findValuesAsText("source");
   }
 
-  /** Many hosts have virsh, but no running libvirt. */
-  private List<VirtualMachine> definedMachines() throws InterruptedException {
+  /** Many hosts have virsh, but neither a running libvirt nor any guests. */
+  private List<VirtualMachine> definedMachines() throws IOException {
     if (!libvirt.tools().has(Libvirt.PROGRAM)) return List.of();
     try {
       return inventory.fresh().stream().map(Inventory.Seen::machine).toList();
     } catch (IOException e) {
+      if (!Files.isReadable(DEFINITIONS)) return List.of();
+      try (DirectoryStream<Path> guests = Files.newDirectoryStream(DEFINITIONS, "*.xml")) {
+        if (guests.iterator().hasNext()) throw e;
+      }
       return List.of();
     }
+  }
+
+  @Override
+  public void hide(String volume, String path) throws IOException, InterruptedException {
+    hiddenDisks.hide(volume, Path.of(path));
   }
 
   private boolean sharesBytes(DeviceStack disk, String other) {
@@ -139,8 +154,9 @@ final class VmDevices implements Devices {
   }
 
   @Override
-  public void forget(String volume) throws IOException {
+  public void forget(String volume) throws IOException, InterruptedException {
     hooks.remove(volume);
+    hiddenDisks.reveal(volume);
   }
 
   @Override

@@ -3,12 +3,14 @@ package io.backstay.archive.bucket;
 import io.backstay.archive.points.ArchiveParts;
 import io.backstay.archive.points.Rewrite;
 import io.backstay.bucket.Bucket;
+import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.BucketProbe;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointUploads;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.Bytes;
 import io.backstay.model.Point;
@@ -149,7 +151,14 @@ public final class Buckets {
   }
 
   private Reply probe(BucketSettings settings) throws IOException {
-    try (ObjectStore store = ObjectStore.at(settings.address(), settings.credentials())) {
+    BucketAddress address = settings.address();
+    if (address.isDirectory() && parts.devices().stack(address.url()).isOnAttachedVolume())
+      throw new BucketException(
+          Refusal.of(RefusalCode.UNUSABLE_PATH, address + " is on an attached volume")
+              .found(
+                  "the bucket would be unreadable whenever Backstay is down, or has lost that volume")
+              .next("choose a directory on another disk"));
+    try (ObjectStore store = ObjectStore.at(address, settings.credentials())) {
       new BucketProbe(new Bucket(store, new BucketKey(settings.key()), parts.time()))
           .run(settings.lock());
     }

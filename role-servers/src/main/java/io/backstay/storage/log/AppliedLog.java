@@ -38,6 +38,11 @@ public final class AppliedLog {
         && (state.get().closed() || !state.get().bootId().equals(parts.memories().bootId()));
   }
 
+  /** A number that increases when a stopped volume is opened; 0 if it has never been served. */
+  public static long generation(VolumeParts parts) throws IOException {
+    return Opening.states(parts).load().map(LogState::generation).orElse(0L);
+  }
+
   /** Whether the log device contains this volume's log, even if other files are lost. */
   public static boolean isOfVolume(VolumeParts parts) throws IOException {
     return stored(parts)

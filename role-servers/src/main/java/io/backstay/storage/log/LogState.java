@@ -14,14 +14,16 @@ import java.util.Optional;
  * @param closed whether the volume stopped cleanly: all writes are on the data device, and the tail
  *     is not needed
  * @param clockZero start of the volume's {@link SteadyClock} during that boot
+ * @param generation increases whenever the volume is opened with a new tail
  */
 record LogState(
     String tail,
     String bootId,
     int tailBlocks,
     boolean closed,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> clockZero) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> clockZero,
+    long generation) {
   LogState asClosed() {
-    return new LogState(tail, bootId, tailBlocks, true, clockZero);
+    return new LogState(tail, bootId, tailBlocks, true, clockZero, generation);
   }
 }

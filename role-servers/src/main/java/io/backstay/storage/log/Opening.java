@@ -344,8 +344,10 @@ final class Opening {
     String name = "%s-%s".formatted(parts.volume(), sector.uuid());
     SharedMemory shared = parts.memories().create(name, TailMemory.sizeBytes(blocks));
     TailMemory memory = TailMemory.create(shared, blocks, sector.uuid(), end, sector.ringBlocks());
+    long generation = AppliedLog.generation(parts) + 1;
     LogState state =
-        new LogState(name, parts.memories().bootId(), blocks, false, Optional.of(clock.zero()));
+        new LogState(
+            name, parts.memories().bootId(), blocks, false, Optional.of(clock.zero()), generation);
     states.publish(state);
     log.noteFlushes(memory);
     LogRing ring =

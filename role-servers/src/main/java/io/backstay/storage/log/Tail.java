@@ -129,7 +129,7 @@ final class Tail {
     });
   }
 
-  /** The answer to a request that cannot be executed. */
+  /** EIO after a disk failure; ESHUTDOWN (retry later) on a full disk or during shutdown. */
   private int errno() {
     return failure.filter(cause -> !NoSpaceException.isCauseOf(cause)).isPresent()
         ? Errno.EIO
@@ -363,7 +363,7 @@ final class Tail {
 
   // ---- all threads
 
-  /** From now on, refuses requests that have to wait for space: the wait may never end. */
+  /** Rejects writes that wait for log space, now and later, so that they cannot block shutdown. */
   void drain() {
     refuse(
         locked(() -> {

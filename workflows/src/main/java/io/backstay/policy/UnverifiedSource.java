@@ -8,8 +8,8 @@ import java.util.Optional;
  * Decides whether a converted disk must be compared with its backups, because other programs may
  * have written to it while Backstay was not serving it (rule AT8).
  */
-public final class ExposedSource {
-  private ExposedSource() {}
+public final class UnverifiedSource {
+  private UnverifiedSource() {}
 
   /**
    * @param storage the storage server's facts about the volume

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,27 +20,35 @@ import org.slf4j.LoggerFactory;
  * Keeps one volume's device present, connected and at the volume's size. Each check compares the
  * kernel's state with the export, so it does not matter where an earlier process stopped.
  */
-final class DeviceKeeper {
-  private static final Logger LOG = LoggerFactory.getLogger(DeviceKeeper.class);
+final class DeviceReconciler {
+  private static final Logger LOG = LoggerFactory.getLogger(DeviceReconciler.class);
   private static final Duration STALLED_AFTER = Duration.ofMinutes(1);
 
   private final String volume;
   private final AttachmentStore store;
   private final HostDevices devices;
   private final UnixDoor door;
+  private final LongSupplier generation;
   private final Time time;
   private final Guard lock = new Guard();
 
   private volatile Optional<String> failure = Optional.empty();
+  private volatile Optional<String> mountFailure = Optional.empty();
   private volatile long progressNanos;
   private long completedRequests;
 
-  DeviceKeeper(
-      String volume, AttachmentStore store, HostDevices devices, UnixDoor door, Time time) {
+  DeviceReconciler(
+      String volume,
+      AttachmentStore store,
+      HostDevices devices,
+      UnixDoor door,
+      LongSupplier generation,
+      Time time) {
     this.volume = volume;
     this.store = store;
     this.devices = devices;
     this.door = door;
+    this.generation = generation;
     this.time = time;
     this.progressNanos = time.nanos();
   }
@@ -55,6 +64,7 @@ final class DeviceKeeper {
       Optional<AttachedDevice> device = devices.find(volume);
       noteProgress(device, export);
       if (export.isEmpty()) return false;
+      if (device.isEmpty()) dropOrphanedConnection();
       Path socket = door.deviceSocket();
       boolean isKept = device.isPresent() && keep(device.get(), export.get());
       boolean isNew = !isKept && store.has(volume) && create(export.get(), socket);
@@ -63,15 +73,31 @@ final class DeviceKeeper {
     }
   }
 
-  /** Remembers why {@link #reconcile} or mounting failed, for {@link #status}. */
+  /**
+   * Closes the connection of a device that has been detached. If the volume's disk hangs, the
+   * kernel is stuck sending a request, and cannot disconnect the device until this end is closed.
+   */
+  void dropOrphanedConnection() throws IOException {
+    if (devices.find(volume).isEmpty()) door.disconnectDevice(volume, "the device was detached");
+  }
+
+  /** Remembers why {@link #reconcile} failed, for {@link #status}. */
   void failed(Exception cause) {
-    Optional<String> reason =
-        Optional.of(
-            cause instanceof RefusedException refused
-                ? refused.refusal().message() + ": " + refused.refusal().found()
-                : String.valueOf(cause.getMessage()));
+    Optional<String> reason = Optional.of(describe(cause));
     if (!reason.equals(failure)) LOG.error("the device of {} is not ready", volume, cause);
     failure = reason;
+  }
+
+  /** Remembers why the new device could not be mounted, until it is. */
+  void mountFailed(Exception cause) {
+    LOG.error("volume {} could not be mounted: {}", volume, describe(cause));
+    mountFailure = Optional.of(describe(cause));
+  }
+
+  private static String describe(Exception cause) {
+    if (!(cause instanceof RefusedException refused)) return String.valueOf(cause.getMessage());
+    String found = refused.refusal().found();
+    return refused.refusal().message() + (found.isEmpty() ? "" : ": " + found);
   }
 
   /** Returns false if the device had to be destroyed. */
@@ -101,6 +127,7 @@ final class DeviceKeeper {
       devices.destroy(device);
       return false;
     }
+    HostDevices.setGeneration(device, generation.getAsLong());
     devices.publish(device);
     LOG.info("volume {} is attached as {}", volume, device.disk().path());
     return true;
@@ -163,6 +190,8 @@ final class DeviceKeeper {
         && !users.mountPoints(disk.get()).contains(Path.of(mountPoint.get())))
       state = AttachmentStatus.State.NOT_MOUNTED;
     else state = AttachmentStatus.State.READY;
+    if (state == AttachmentStatus.State.READY) mountFailure = Optional.empty();
+    String reason = failure.or(() -> mountFailure).map(": "::concat).orElse("");
     return new AttachmentStatus(
         Attachment.link(volume).toString(),
         state,
@@ -172,7 +201,7 @@ final class DeviceKeeper {
         mountPoint,
         usedBy,
         waitSeconds,
-        problem(state, mountPoint, users).map(text -> text + failure.map(": "::concat).orElse("")));
+        problem(state, mountPoint, users).map(text -> text + reason));
   }
 
   private Optional<String> problem(

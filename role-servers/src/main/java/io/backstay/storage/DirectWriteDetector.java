@@ -15,7 +15,7 @@ import java.util.Optional;
  * served, the disk is open exclusively. At other times, only its change stamp shows writes, and no
  * stamp survives a reboot.
  */
-record BypassWatch(VolumeStore<StorageVolume> store, Devices devices, Time time) {
+record DirectWriteDetector(VolumeStore<StorageVolume> store, Devices devices, Time time) {
   private static final String FILE = "bypass-watch";
 
   /**

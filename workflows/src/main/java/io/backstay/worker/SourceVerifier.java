@@ -1,0 +1,110 @@
+package io.backstay.worker;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.policy.UnverifiedSource;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.Servers;
+import io.backstay.workflow.ForEachVolume;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.VerifySource;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Verifies each {@link UnverifiedSource} in the background. If the disk differs from an archive's
+ * copy, a hash backup follows, and then another verification.
+ */
+final class SourceVerifier {
+  private static final Logger LOG = LoggerFactory.getLogger(SourceVerifier.class);
+
+  /** For each storage server. Applications are starting from the same disks at this time. */
+  private static final int AT_ONCE = 2;
+
+  private final Servers servers;
+  private final Starter starter;
+
+  /** The attempt that was last started for each copy. A cancelled run is not started again. */
+  private final Map<List<String>, Attempt> started = new HashMap<>();
+
+  private record Attempt(Instant exposedUntil, int session, String run) {}
+
+  /**
+   * @param run a workflow type
+   */
+  private record Batch(String run, String archive) {}
+
+  SourceVerifier(Servers servers, Starter starter) {
+    this.servers = servers;
+    this.starter = starter;
+  }
+
+  /** After a reboot, all converted disks are due at once, so they share runs that take turns. */
+  void begin() throws IOException, InterruptedException {
+    Map<Batch, Map<String, Attempt>> due = findDue();
+    for (Map.Entry<Batch, Map<String, Attempt>> entry : due.entrySet()) {
+      Batch batch = entry.getKey();
+      String volumes = String.join(",", entry.getValue().keySet());
+      var run =
+          new ForEachVolume.Input(
+              volumes, batch.run(), Map.of("archive", batch.archive()), AT_ONCE);
+      try {
+        starter.run(run);
+        entry
+            .getValue()
+            .forEach((volume, attempt) -> started.put(List.of(volume, batch.archive()), attempt));
+        LOG.info("disks may have been written to directly; starting {}", run.summary());
+      } catch (RefusedException e) {
+        LOG.info("{} cannot start yet: {}", run.summary(), e.getMessage());
+      }
+    }
+  }
+
+  private Map<Batch, Map<String, Attempt>> findDue() throws IOException, InterruptedException {
+    CatalogView catalog = servers.catalog();
+    Map<String, Reply.Volumes> archives = new HashMap<>();
+    Map<Batch, Map<String, Attempt>> due = new HashMap<>();
+    for (ServerRecord storage : catalog.servers(Role.STORAGE))
+      for (Reply.VolumeFacts source : LateVolumes.ask(servers, storage.name()).volumes()) {
+        String volume = source.volume();
+        ProtectionRecord record = catalog.volumes().get(volume);
+        boolean isExposed = source.log().flatMap(Reply.LogFacts::exposedUntil).isPresent();
+        if (!isExposed || record == null || !record.storage().equals(storage.name())) continue;
+        for (String archive : record.archives()) {
+          if (!archives.containsKey(archive))
+            archives.put(archive, LateVolumes.ask(servers, archive));
+          archives
+              .get(archive)
+              .find(volume)
+              .flatMap(copy -> attempt(source, copy))
+              .filter(attempt -> !attempt.equals(started.get(List.of(volume, archive))))
+              .ifPresent(attempt ->
+                  due.computeIfAbsent(new Batch(attempt.run(), archive), _ -> new TreeMap<>())
+                      .put(volume, attempt));
+        }
+      }
+    return due;
+  }
+
+  private static Optional<Attempt> attempt(Reply.VolumeFacts source, Reply.VolumeFacts copy) {
+    if (!source.running().isEmpty()) return Optional.empty();
+    Class<?> run =
+        copy.trouble(ReportedProblem.Kind.DIFFERS).isPresent()
+            ? HashBackup.class
+            : VerifySource.class;
+    return UnverifiedSource.unverifiedSince(source, copy)
+        .map(
+            since -> new Attempt(since, source.log().orElseThrow().session(), run.getSimpleName()));
+  }
+}
