@@ -118,7 +118,7 @@ class KilledStorageIT {
 
   @Test
   void aDatabaseSeesNothingButPauses() throws Exception {
-    Prerequisites.requirePrograms("setpriv", "losetup", "/usr/lib/postgresql/*/bin/pgbench");
+    Prerequisites.requirePrograms("setpriv", "losetup", "pgbench");
     Prerequisites.requireRoot();
     String uri = volume("pg", "2G");
     Path own = Files.createDirectory(directory.resolve("pg"));
