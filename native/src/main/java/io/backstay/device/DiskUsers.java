@@ -38,7 +38,7 @@ public final class DiskUsers {
     return points;
   }
 
-  /** Btrfs has a device number of its own, so the source's name counts too. */
+  /** Matches mounts by device number or by path, because Btrfs reports a synthetic number. */
   private List<Path> mountPoints(Path part) throws IOException {
     String number = LinuxStacks.text(part.resolve("dev"));
     return mounts.stream()

@@ -47,7 +47,9 @@ final class NetlinkRequest {
     return attribute(type, () -> message.put(value.getBytes(StandardCharsets.UTF_8)).put((byte) 0));
   }
 
-  /** Wraps the attributes that {@code content} adds. */
+  /**
+   * Adds a nested attribute. Everything that {@code content} adds to this request goes inside it.
+   */
   NetlinkRequest nested(int type, Runnable content) {
     return attribute(type | NESTED, content);
   }

@@ -35,7 +35,9 @@ final class ServedExport {
   /** Oldest first. */
   private final List<Transmission> connections = new ArrayList<>();
 
-  /** A copy of the connections' clients, for other threads. */
+  /**
+   * The connected clients. Only the event loop may read {@link #connections}, so others use this.
+   */
   private volatile List<Client> clients = List.of();
 
   private final ArrayDeque<Newcomer> newcomers = new ArrayDeque<>();

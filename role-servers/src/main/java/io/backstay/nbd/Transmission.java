@@ -356,7 +356,10 @@ final class Transmission extends ChannelInboundHandlerAdapter {
     context.executor().schedule(() -> context.close(), LINGER_SECONDS, TimeUnit.SECONDS);
   }
 
-  /** Leaves all open requests unanswered, and closes the connection a moment later. */
+  /**
+   * Closes the connection after a short delay, without answering pending requests. A client that
+   * reconnects then resends them, whereas an error reply would reach the application.
+   */
   private void suspend() {
     if (over) return;
     LOG.info("{} is unavailable; {} must reconnect", export.name(), client.name());

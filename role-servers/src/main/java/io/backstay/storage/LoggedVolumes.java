@@ -222,10 +222,7 @@ final class LoggedVolumes {
     try {
       if (lossAccepted) replaceContent(name, "an accepted loss of writes");
       prepare(record, lossAccepted);
-      if (attachments.hasSeenLater(
-          name, contentIds.get(name), AppliedLog.generation(files.of(record))))
-        replaceContent(name, "a rollback of the storage server's files");
-      ContentId contentId = contentIds.get(name);
+      ContentId contentId = currentContentId(record);
       Optional<Instant> exposedUntil =
           isOwnData(record)
               ? Optional.empty()
@@ -253,6 +250,17 @@ final class LoggedVolumes {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Renews the id if this server's files were rolled back underneath an attached device. */
+  private ContentId currentContentId(ProtectionRecord record)
+      throws IOException, InterruptedException {
+    String name = record.volume();
+    ContentId stored = contentIds.get(name);
+    if (!attachments.hasSeenLater(name, stored, AppliedLog.generation(files.of(record))))
+      return stored;
+    replaceContent(name, "a rollback of the storage server's files");
+    return contentIds.get(name);
   }
 
   /** Repeated at each opening, because the volume may have a new disk or a reinstalled host. */

@@ -143,7 +143,7 @@ public record ProtectionRecord(
     return next().device(device).source(source).build();
   }
 
-  /** The next version of this record, without a source. */
+  /** The next version of this record, marked as retired at the given time. */
   public ProtectionRecord retiredAt(Instant time) {
     return next().retired(Optional.of(time)).build();
   }
@@ -169,7 +169,7 @@ public record ProtectionRecord(
   }
 
   /** The given archive, followed by the target storage server unless the volume is retired. */
-  public List<String> withStorage(String archive) {
+  public List<String> archiveAndStorage(String archive) {
     return retired.isPresent() ? List.of(archive) : List.of(archive, storage);
   }
 

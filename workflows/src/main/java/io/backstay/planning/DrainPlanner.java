@@ -78,7 +78,7 @@ final class DrainPlanner {
   DrainPlan drainVolume(Plan.Head head, DrainVolume.Input input) throws RefusedException {
     ProtectionRecord record = calls.volume(input.volume());
     Set<String> servers = new TreeSet<>(record.copies());
-    servers.addAll(record.withStorage(record.primary()));
+    servers.addAll(record.archiveAndStorage(record.primary()));
     servers.add(input.server());
     if (input.to() != null) servers.add(input.to());
     return DrainPlan.choose(head, record, input.wanted(), asked.answers(input.volume(), servers));

@@ -438,7 +438,7 @@ public final class Planner implements PlanActivities {
       return record;
     });
     Map<String, Reply.VolumeFacts> facts =
-        asked.facts(input.volume(), record.withStorage(input.to()));
+        asked.facts(input.volume(), record.archiveAndStorage(input.to()));
     // The storage server knows what is in the log. Other servers may be unreachable, which may be
     // the reason for this change.
     if (record.kind() == VolumeKind.PLAIN && !input.acceptGap())

@@ -101,7 +101,7 @@ public record ReplicatePlan(
   public List<String> told() {
     return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()
         ? List.of(archive)
-        : record.withStorage(archive);
+        : record.archiveAndStorage(archive);
   }
 
   /**

@@ -76,7 +76,7 @@ public interface ChangePrimary extends Run {
     private Result changed(Input input, long epoch) {
       ChangePrimaryPlan plan = steps.plan(choices -> choices.changePrimary(input));
       Signed signed = steps.writeRecord(epoch, plan.record());
-      for (String server : plan.record().withStorage(input.to()))
+      for (String server : plan.record().archiveAndStorage(input.to()))
         steps.tell(
             server,
             "primary/" + server,

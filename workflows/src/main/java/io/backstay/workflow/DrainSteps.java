@@ -55,7 +55,7 @@ final class DrainSteps {
   /** The storage server and primary archive get the new record now; other servers get it later. */
   static void tell(RunSteps steps, DrainPlan plan, long epoch, Signed signed, String step) {
     ProtectionRecord record = plan.record();
-    for (String server : record.withStorage(record.primary()).reversed())
+    for (String server : record.archiveAndStorage(record.primary()).reversed())
       steps.tell(
           server,
           step + "/" + server,

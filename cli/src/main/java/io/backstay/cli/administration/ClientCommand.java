@@ -128,7 +128,9 @@ final class ClientCommand extends ShellCommand {
     }
   }
 
-  /** The export name contains the content id, which only a serving storage server can tell. */
+  /**
+   * Asks the storage server for the export name, which contains the volume's current content id.
+   */
   private Optional<String> uri(ProtectionRecord record, ClientFiles files)
       throws RefusedException, IOException, InterruptedException {
     Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());

@@ -39,17 +39,13 @@ final class RetireVolumeCommand extends VolumeCommand {
   }
 
   private void confirm() throws RefusedException, IOException {
-    if (!shell.answers())
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.GRANT_REQUIRED,
-                  "not confirmed: this would end the backups of " + volume)
-              .found("no terminal available for the confirmation prompt")
-              .next("add --yes to confirm"));
-    Confirmation.type(
-        shell,
-        "This ends the backups of %1$s for good. Type '%1$s' to continue: ".formatted(volume),
-        volume);
+    new Confirmation(shell)
+        .ask(
+            volume,
+            "This ends the backups of %s for good.".formatted(volume),
+            Refusal.of(
+                RefusalCode.GRANT_REQUIRED,
+                "not confirmed: this would end the backups of " + volume));
   }
 
   private static String text(ClearVolume.Result result) {

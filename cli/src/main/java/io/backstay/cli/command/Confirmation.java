@@ -29,13 +29,23 @@ public final class Confirmation {
     Refusal refusal =
         Refusal.of(RefusalCode.GRANT_REQUIRED, "not confirmed: this would destroy " + what)
             .attempted("destroy " + what);
+    ask(volume, "This will destroy %s.".formatted(what), refusal);
+  }
+
+  /**
+   * Prints the warning, and asks the user to type the volume's name.
+   *
+   * @param refusal thrown if there is no terminal
+   */
+  public void ask(String volume, String warning, Refusal refusal)
+      throws RefusedException, IOException {
     if (!shell.answers()) {
       throw new RefusedException(
           refusal
               .found("no terminal available for the confirmation prompt")
               .next("add --yes to confirm"));
     }
-    type(shell, "This will destroy %s. Type '%s' to continue: ".formatted(what, volume), volume);
+    type(shell, "%s Type '%s' to continue: ".formatted(warning, volume), volume);
   }
 
   /**

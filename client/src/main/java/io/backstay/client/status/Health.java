@@ -8,7 +8,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -133,8 +132,7 @@ public record Health(Level level, int volumes, List<Finding> findings) {
 
   /** The findings that have no {@link Problem}: a missing, old or unknown restore point. */
   static List<Finding> about(StatusReport.Volume volume, AgesMax ages) {
-    if (Set.of(StatusReport.DETACHED, StatusReport.RETIRED).contains(volume.state()))
-      return List.of();
+    if (!volume.needsNewPoints()) return List.of();
     List<Finding> findings = new ArrayList<>();
     age(volume, ages).ifPresent(findings::add);
     if (volume.protection() == StatusReport.Protection.NONE)

@@ -109,11 +109,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
 
   /** The old points of a detached disk do not make its VM's backup old. */
   private static List<Volume> attached(List<Volume> volumes) {
-    List<Volume> attached =
-        volumes.stream()
-            .filter(
-                one -> !Set.of(StatusReport.DETACHED, StatusReport.RETIRED).contains(one.state()))
-            .toList();
+    List<Volume> attached = volumes.stream().filter(Volume::needsNewPoints).toList();
     return attached.isEmpty() ? volumes : attached;
   }
 

@@ -265,6 +265,11 @@ public record StatusReport(
       return problems.stream().map(Problem::line).toList();
     }
 
+    /** False for a retired volume or a detached VM disk, whose newest point may be of any age. */
+    boolean needsNewPoints() {
+      return !state.equals(DETACHED) && !state.equals(RETIRED);
+    }
+
     /** Computed from the other fields. */
     @JsonProperty
     public Protection protection() {

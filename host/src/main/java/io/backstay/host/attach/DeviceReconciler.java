@@ -64,7 +64,7 @@ final class DeviceReconciler {
       Optional<AttachedDevice> device = devices.find(volume);
       noteProgress(device, export);
       if (export.isEmpty()) return false;
-      if (device.isEmpty()) dropOrphanedConnection();
+      dropOrphanedConnection(device);
       Path socket = door.deviceSocket();
       boolean isKept = device.isPresent() && keep(device.get(), export.get());
       boolean isNew = !isKept && store.has(volume) && create(export.get(), socket);
@@ -78,7 +78,11 @@ final class DeviceReconciler {
    * kernel is stuck sending a request, and cannot disconnect the device until this end is closed.
    */
   void dropOrphanedConnection() throws IOException {
-    if (devices.find(volume).isEmpty()) door.disconnectDevice(volume, "the device was detached");
+    dropOrphanedConnection(devices.find(volume));
+  }
+
+  private void dropOrphanedConnection(Optional<AttachedDevice> device) {
+    if (device.isEmpty()) door.disconnectDevice(volume, "the device was detached");
   }
 
   /** Remembers why {@link #reconcile} failed, for {@link #status}. */

@@ -25,7 +25,6 @@ import org.slf4j.LoggerFactory;
 public record HiddenDisks(String owner, Tools tools) {
   private static final Logger LOG = LoggerFactory.getLogger(HiddenDisks.class);
   private static final Path DIRECTORY = Path.of("/etc/udev/rules.d");
-  private static final Path UDEV_CONTROL = Path.of("/run/udev/control");
 
   /** The attached device keeps its file systems' links, but is not activated either. */
   private static final String RULES =
@@ -58,7 +57,7 @@ public record HiddenDisks(String owner, Tools tools) {
    * never be hidden.
    */
   public void hide(String volume, Path device) throws IOException, InterruptedException {
-    if (!Files.exists(UDEV_CONTROL) || !Files.isWritable(DIRECTORY)) return;
+    if (!Files.exists(HostDevices.UDEV_CONTROL) || !Files.isWritable(DIRECTORY)) return;
     Optional<UdevMatch> match = UdevMatch.of(device);
     if (match.isEmpty()) {
       if (!Files.isRegularFile(device))
@@ -84,7 +83,7 @@ public record HiddenDisks(String owner, Tools tools) {
   /** A failure of update-initramfs is only logged, because the next kernel update repeats it. */
   private void apply(String devices) throws IOException, InterruptedException {
     tools.run("sync", "--file-system", DIRECTORY.toString());
-    if (Files.exists(UDEV_CONTROL)) {
+    if (Files.exists(HostDevices.UDEV_CONTROL)) {
       tools.run("udevadm", "control", "--reload");
       tools.run("udevadm", "trigger", devices);
     }

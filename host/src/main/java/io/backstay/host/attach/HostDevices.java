@@ -30,7 +30,9 @@ record HostDevices(String owner, Tools tools) {
   /** One file of udev properties for each disk, with either its volume or a tombstone. */
   private static final Path PROPERTIES = RUNTIME.resolve("devices");
 
-  private static final Path UDEV_CONTROL = Path.of("/run/udev/control");
+  /** Exists only while udev is running. */
+  static final Path UDEV_CONTROL = Path.of("/run/udev/control");
+
   private static final Path UDEV_RULES = Path.of("/run/udev/rules.d/59-backstay.rules");
 
   /** systemd knows a device only by the links that udev has created. */
@@ -116,7 +118,7 @@ record HostDevices(String owner, Tools tools) {
 
   private static Optional<AttachedDevice> at(KernelDisk disk) throws IOException {
     Optional<BackendId> id = disk.backend().flatMap(BackendId::parse);
-    if (id.isEmpty() || properties(disk).equals(tombstone(id.get()))) return Optional.empty();
+    if (id.isEmpty() || read(disk.name()).equals(tombstone(id.get()))) return Optional.empty();
     return Optional.of(new AttachedDevice(disk, id.get()));
   }
 
@@ -140,14 +142,15 @@ record HostDevices(String owner, Tools tools) {
     String volume = device.id().volume();
     String wanted = "BACKSTAY_VOLUME=" + volume + "\n";
     boolean isLinked = linkTarget(volume).equals(Optional.of(device.disk()));
-    if (isLinked && properties(device.disk()).equals(wanted)) return;
+    if (isLinked && read(device.disk().name()).equals(wanted)) return;
     Path link = Attachment.link(volume);
     Path temporary = link.resolveSibling("." + volume);
     createPublic(link.getParent());
     Files.deleteIfExists(temporary);
     Files.createSymbolicLink(temporary, link.getParent().relativize(device.disk().path()));
     Files.move(temporary, link, StandardCopyOption.ATOMIC_MOVE);
-    setProperties(device.disk(), wanted);
+    write(device.disk().name(), wanted);
+    notifyUdev(device.disk());
   }
 
   /**
@@ -156,7 +159,7 @@ record HostDevices(String owner, Tools tools) {
    */
   void destroy(AttachedDevice device) throws IOException, InterruptedException {
     String volume = device.id().volume();
-    if (device.exists()) writeProperties(device.disk(), tombstone(device.id()));
+    if (device.exists()) write(device.disk().name(), tombstone(device.id()));
     if (linkTarget(volume).equals(Optional.of(device.disk())))
       Files.deleteIfExists(Attachment.link(volume));
     driverOf(device).destroy(device);
@@ -171,51 +174,37 @@ record HostDevices(String owner, Tools tools) {
 
   /** The generation with which the device last worked; 0 if unknown. */
   static long generation(AttachedDevice device) throws IOException {
-    try {
-      String[] words = Files.readString(generationFile(device)).strip().split(" ");
-      return words[0].equals(device.id().serial()) ? Long.parseLong(words[1]) : 0;
-    } catch (NoSuchFileException e) {
-      return 0;
-    }
+    String[] words = read(generationFile(device)).strip().split(" ");
+    return words[0].equals(device.id().serial()) ? Long.parseLong(words[1]) : 0;
   }
 
   /** Stored in /run, because it must outlive a rollback of the server's directory. */
   static void setGeneration(AttachedDevice device, long generation) throws IOException {
-    createPublic(RUNTIME);
-    createPublic(PROPERTIES);
-    SmallFile.replace(
-        generationFile(device),
-        "%s %d\n".formatted(device.id().serial(), generation).getBytes(StandardCharsets.UTF_8),
-        PosixFilePermissions.fromString("rw-r--r--"));
+    write(generationFile(device), "%s %d\n".formatted(device.id().serial(), generation));
   }
 
-  private static Path generationFile(AttachedDevice device) {
-    return PROPERTIES.resolve(device.disk().name() + ".generation");
+  private static String generationFile(AttachedDevice device) {
+    return device.disk().name() + ".generation";
   }
 
   private static String tombstone(BackendId id) {
     return "BACKSTAY_DISCONNECTED=" + id.text() + "\n";
   }
 
-  private static String properties(KernelDisk disk) throws IOException {
+  /** Reads a file in {@link #PROPERTIES}. Returns an empty string if it does not exist. */
+  private static String read(String name) throws IOException {
     try {
-      return Files.readString(PROPERTIES.resolve(disk.name()));
+      return Files.readString(PROPERTIES.resolve(name));
     } catch (NoSuchFileException e) {
       return "";
     }
   }
 
-  private void setProperties(KernelDisk disk, String content)
-      throws IOException, InterruptedException {
-    writeProperties(disk, content);
-    notifyUdev(disk);
-  }
-
-  private static void writeProperties(KernelDisk disk, String content) throws IOException {
+  private static void write(String name, String content) throws IOException {
     createPublic(RUNTIME);
     createPublic(PROPERTIES);
     SmallFile.replace(
-        PROPERTIES.resolve(disk.name()),
+        PROPERTIES.resolve(name),
         content.getBytes(StandardCharsets.UTF_8),
         PosixFilePermissions.fromString("rw-r--r--"));
   }

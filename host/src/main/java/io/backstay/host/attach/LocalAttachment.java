@@ -53,7 +53,7 @@ public final class LocalAttachment {
     this.time = time;
   }
 
-  /** Kills the storage server with this name. */
+  /** Sends SIGKILL to a frozen storage server, which closes its sockets and unblocks the kernel. */
   public interface Killer {
     void kill(String storage) throws IOException, InterruptedException;
   }

@@ -6,7 +6,10 @@ import java.util.Optional;
 
 /** A logical volume or thin pool, as LVM's programs report it. */
 record LogicalVolume(String group, String name, Tools tools) {
-  /** A full thin pool blocks the writes of all its volumes, so a snapshot must go before that. */
+  /**
+   * The pool usage at which a backup gives up its thin snapshot. At 100%, writes to all volumes in
+   * the pool would block.
+   */
   static final int POOL_PERCENT_MAX = 90;
 
   static LogicalVolume at(String path, Tools tools) throws IOException, InterruptedException {
