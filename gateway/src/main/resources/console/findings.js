@@ -79,6 +79,7 @@ const KINDS = {
   'size-changed': ['The size of V has changed', 'Size changed'],
   'standby-away': ['Standby S does not answer', 'Standby away'],
   'standby-lost': ['The standby of V is lost', 'Standby lost'],
+  'source-exposed': ['The old disk of V could not be hidden from udev', 'Disk exposed'],
   'source-unverified': ['V has not been verified since its disk was last closed', 'Unverified'],
   'storage-away': ['Storage server S does not answer', 'Storage away'],
   'storage-damaged': ['The log or metadata of X is damaged', 'Source damaged'],

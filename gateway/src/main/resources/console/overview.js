@@ -174,7 +174,7 @@ function figures(rows) {
     ),
     upTo(
       'Backups, up to',
-      good.filter(row => row.backup !== 'continuous'),
+      good.filter(row => !['continuous', 'retired'].includes(row.backup)),
     ),
     figure(
       'Proven this week',

@@ -69,7 +69,7 @@ function OneVolume({ row, name, parameters }) {
         actions.button('#rehearse', 'Rehearse a restore', 'rehearsal'),
         row.backup === 'continuous'
           ? actions.button('#snapshot', 'Take snapshot', 'snapshot')
-          : actions.button('#backup', 'Back up now', 'backup'),
+          : row.backup !== 'retired' && actions.button('#backup', 'Back up now', 'backup'),
       ),
     ),
     !may('run') &&
@@ -115,11 +115,11 @@ function summary(row, volume) {
   return joined([
     row.kind === 'MACHINE'
       ? `Virtual machine with ${count(disks, 'disk')}`
-      : row.backup === 'continuous'
+      : volume?.kind === 'logged' || row.backup === 'continuous'
         ? 'Logged volume'
         : 'Plain volume',
     bytes(row.sizeBytes),
-    { continuous: 'backed up continuously', manual: 'backed up by hand', unknown: '' }[
+    { continuous: 'backed up continuously', manual: 'backed up by hand', retired: 'retired', unknown: '' }[
       row.backup
     ] ?? `backed up ${row.backup}`,
     count(row.copies.length, 'copy', 'copies'),

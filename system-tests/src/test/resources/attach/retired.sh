@@ -36,6 +36,7 @@ use_retired_volumes() {
   for volume in old "$logged"; do
     refused "is retired" backup hash "$volume"
     refused "is retired" restore "$volume" --in-place --yes
+    refused "is retired" verify "$volume" --source
     refused "is retired" volume resize "$volume" --size 1G
     refused "is retired" volume add "$volume" --size 16M
     backstay verify "$volume"

@@ -240,6 +240,7 @@ public final class MemoryServers implements Servers {
         lsid,
         List.of(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

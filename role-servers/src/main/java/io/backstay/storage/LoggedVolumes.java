@@ -54,6 +54,7 @@ final class LoggedVolumes {
   /** Volumes that are still being opened after server startup. */
   private final Set<String> opening = ConcurrentHashMap.newKeySet();
 
+  private final Map<String, String> hideFailures = new ConcurrentHashMap<>();
   private final ServingTroubles troubles = new ServingTroubles();
   private final PeriodicCheck upkeep;
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
@@ -269,7 +270,12 @@ final class LoggedVolumes {
       parts.devices().hide(record.volume(), record.device());
     } catch (IOException e) {
       LOG.warn("{} could not be hidden from udev: {}", record.device(), e.getMessage());
+      hideFailures.put(record.volume(), String.valueOf(e.getMessage()));
     }
+  }
+
+  private Reply.LogFacts facts(String name, ServedVolume volume) {
+    return volume.facts(clients(name), Optional.ofNullable(hideFailures.get(name)));
   }
 
   /**
@@ -347,6 +353,7 @@ final class LoggedVolumes {
       door.close(volume);
       ServedVolume was = served.remove(volume);
       troubles.remove(volume);
+      hideFailures.remove(volume);
       if (was == null) return;
       was.stop(data -> deleted.save(volume, data));
       noteClosed(volume);
@@ -495,12 +502,12 @@ final class LoggedVolumes {
   }
 
   Optional<Reply.LogFacts> facts(String volume) {
-    return Optional.ofNullable(served.get(volume)).map(one -> one.facts(clients(volume)));
+    return Optional.ofNullable(served.get(volume)).map(one -> facts(volume, one));
   }
 
   Map<String, Reply.LogFacts> allFacts() {
     Map<String, Reply.LogFacts> all = new TreeMap<>();
-    served.forEach((name, one) -> all.put(name, one.facts(clients(name))));
+    served.forEach((name, one) -> all.put(name, facts(name, one)));
     return all;
   }
 

@@ -53,7 +53,7 @@ record ServedVolume(
     return sender.facts().flatMap(Reply.ShippingFacts::failingSince).isPresent();
   }
 
-  Reply.LogFacts facts(List<String> clients) {
+  Reply.LogFacts facts(List<String> clients, Optional<String> hideFailure) {
     LogPosition position = volume.position();
     LogHistory history = volume.history();
     long used = (position.latest() - position.oldest()) * LogLayout.LOG_BLOCK;
@@ -78,6 +78,7 @@ record ServedVolume(
         history.givenUp().map(LogHistory.GivenUp::sentUpTo),
         clients,
         history.rolledBack(),
-        exposedUntil);
+        exposedUntil,
+        hideFailure);
   }
 }

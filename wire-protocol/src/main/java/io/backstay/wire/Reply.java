@@ -30,6 +30,7 @@ import io.backstay.model.Timeline;
 import io.backstay.model.VolumeKind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -442,7 +443,9 @@ public sealed interface Reply {
    *     servers still have (rule P3)
    * @param exposedUntil until when other programs could last have written to a converted disk
    *     unnoticed (rule AT8)
+   * @param hideFailure why a converted disk could not be hidden from udev
    */
+  @RecordBuilder
   record LogFacts(
       String nbdUri,
       long usedBytes,
@@ -461,7 +464,8 @@ public sealed interface Reply {
       Optional<Long> givenUpFrom,
       List<String> clients,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> putBack,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> exposedUntil) {
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> exposedUntil,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> hideFailure) {
 
     public LogFacts {
       clients = clients == null ? List.of() : List.copyOf(clients);

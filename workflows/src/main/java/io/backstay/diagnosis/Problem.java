@@ -85,6 +85,8 @@ public record Problem(
     SIZE_CHANGED(false),
     /** A converted disk has not been compared with its backups since it was last unprotected. */
     SOURCE_UNVERIFIED(false),
+    /** The host could mount a converted disk directly, and bypass the log. */
+    SOURCE_EXPOSED(false),
     /** New writes are not backed up. */
     LOG_OVERFLOW(false),
     LOG_FILLING(false),

@@ -100,6 +100,7 @@ public final class VolumeDiagnosis {
       for (String archive : record.archives()) unverified(archive).ifPresent(problems::add);
     problems.addAll(path.filling());
     evidence.at(record.storage()).flatMap(this::device).ifPresent(problems::add);
+    evidence.at(record.storage()).flatMap(this::exposed).ifPresent(problems::add);
     for (String archive : record.copies()) damagedPoints(archive).ifPresent(problems::add);
     for (Lateness.Late late :
         lateness.of(record, Lateness.Facts.in(evidence.heard(), record.volume()), evidence.now()))
@@ -135,6 +136,20 @@ public final class VolumeDiagnosis {
                     new Step.Run(
                         new VerifySource.Input(
                             record.volume(), record.unlessPrimary(archive), null)))));
+  }
+
+  private Optional<Problem> exposed(Reply.VolumeFacts facts) {
+    return facts
+        .log()
+        .flatMap(Reply.LogFacts::hideFailure)
+        .map(failure ->
+            new Problem(
+                Kind.SOURCE_EXPOSED,
+                Subject.volumeAt(record.volume(), record.storage()),
+                "%s could not be hidden from udev, so the host may mount it directly at boot: %s"
+                    .formatted(record.device(), failure),
+                Remedy.byHand(
+                    "fix the cause, then run: backstay server restart " + record.storage())));
   }
 
   /** A volume that cannot be served has no device either, but that is reported already. */

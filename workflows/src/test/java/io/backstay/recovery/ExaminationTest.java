@@ -11,11 +11,14 @@ import io.backstay.model.Point;
 import io.backstay.model.ProtectionRecord;
 import io.backstay.model.Shipping;
 import io.backstay.model.VolumeKind;
+import io.backstay.policy.Lateness;
+import io.backstay.policy.Placement;
 import io.backstay.recovery.Copy.Kind;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.SourceIdentity;
 import io.backstay.twin.Brief;
 import io.backstay.wire.Reply;
+import io.backstay.wire.ReplyLogFactsBuilder;
 import io.backstay.wire.ReportedProblem;
 import java.time.Instant;
 import java.util.List;
@@ -109,6 +112,19 @@ class ExaminationTest {
         shipping);
   }
 
+  @Test
+  void aConvertedDiskThatCouldNotBeHiddenIsReported() {
+    storage(
+        ReplyLogFactsBuilder.builder(log(true, Optional.empty()))
+            .hideFailure(Optional.of("udevadm ended with 1"))
+            .build(),
+        Optional.empty());
+
+    assertThat(diagnosis().problems(Lateness.NONE, Placement.NONE))
+        .extracting(Problem::kind)
+        .containsExactly(Problem.Kind.SOURCE_EXPOSED);
+  }
+
   private static Reply.LogFacts rolledBack() {
     return new Reply.LogFacts(
         "nbd://",
@@ -128,6 +144,7 @@ class ExaminationTest {
         Optional.of(8L),
         List.of(),
         Optional.of("a0 has gid 9"),
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -87,6 +87,7 @@ class GapBackupsTest {
             Optional.empty(),
             List.of(),
             rolledBack,
+            Optional.empty(),
             Optional.empty());
     return facts(Optional.of(log), Optional.empty());
   }

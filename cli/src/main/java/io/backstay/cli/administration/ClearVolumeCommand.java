@@ -63,7 +63,7 @@ public final class ClearVolumeCommand extends VolumeCommand {
     String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
     print(
         new RunPrinter(shell).follow(client.runs().start(input)),
-        run -> ResultTexts.text(run.result(), aboutData));
+        run -> ResultTexts.text(run.result(), aboutData) + unwritten(effect, run.result()));
     return 0;
   }
 
@@ -87,6 +87,12 @@ public final class ClearVolumeCommand extends VolumeCommand {
           "  to undo within 7 days, unless the disk is full: backstay undelete " + effect.volume());
     lines.addAll(DryRun.lines(effect.obstacles()));
     return String.join("\n", lines);
+  }
+
+  private static String unwritten(ClearEffect effect, ClearVolume.Result result) {
+    return effect.data() == ClearEffect.Fate.RENAMED && result.data() == null
+        ? "; the volume was never written to, so no data remains"
+        : "";
   }
 
   private static String fate(ClearEffect effect) {

@@ -27,6 +27,7 @@ public final class ServedLog {
         Optional.empty(),
         List.of(clients),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

@@ -58,7 +58,8 @@ public record Overview(
    * @param volumes the volumes of the row; for a machine, its disks followed by its definition
    * @param upTo the newest moment that an archive can restore now
    * @param why the most important reason why the level is not OK
-   * @param backup how new points are made: "continuous", a schedule's times, "manual" or "unknown"
+   * @param backup how new points are made: "continuous", a schedule's times, "manual", "retired" or
+   *     "unknown"
    * @param copies the archives
    * @param proven time of the newest point that was verified against the source
    */

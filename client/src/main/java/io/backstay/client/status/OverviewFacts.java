@@ -150,6 +150,7 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
   }
 
   private static String backup(Volume volume) {
+    if (volume.state().equals(StatusReport.RETIRED)) return "retired";
     return volume.kind() == VolumeKind.LOGGED
         ? "continuous"
         : volume.hops().archive(volume.primary()).schedule().orElse("manual");

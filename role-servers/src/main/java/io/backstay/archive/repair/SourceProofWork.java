@@ -27,6 +27,7 @@ public record SourceProofWork(
   @Override
   public ArchiveVolume admit(ArchiveVolume before, Command.Start start, VerifySource work)
       throws RefusedException {
+    if (before.record().isPresent()) before.record().get().requireActive();
     boolean isFed = !before.isLogged() || !isReplica(before);
     if (isFed) return before;
     throw new RefusedException(
