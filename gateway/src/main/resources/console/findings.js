@@ -45,8 +45,12 @@ const KINDS = {
   'file-deleted': ['A file of V was deleted while in use', 'File deleted'],
   'first-host-away': ["The host with the group's keys does not answer"],
   'gateway-away': ['Gateway S does not answer'],
+  'group-damaged': ['Keys or configuration files are missing or damaged'],
+  'group-stopped': ['The group is stopped'],
   'half-way': ['V has no complete backup yet', 'Incomplete'],
+  'invitation-misused': ['Somebody else used the invitation for S'],
   'keys-together': ["Only one host has an operator's key"],
+  'libvirt-away': ['libvirt does not answer on the host of S'],
   'log-filling': ['The log of V is filling up', 'Log filling'],
   'log-late': ['The changes of V arrive late', 'Late'],
   'log-overflow': ['The log of V has overflowed', 'Interrupted'],
@@ -56,6 +60,7 @@ const KINDS = {
   'node-behind': ['Catalog node S is behind'],
   'nodes-differ': ['Catalog node S differs from the leader'],
   'notify-missing': ['The host of S cannot send notifications'],
+  'other-history': ['The data of S has diverged from the group'],
   'point-old': ['The newest point of V is old', 'Late'],
   'pool-disk-failed': ['The pool of S needs a new disk'],
   'pool-disk-missing': ['The pool of S is missing a disk'],
@@ -75,11 +80,14 @@ const KINDS = {
   'run-stuck': ['A run is stuck', 'Stuck'],
   'schedule-idle': ['A schedule does nothing for some volumes'],
   'schedule-late': ['A schedule of V is late', 'Late'],
+  'server-copied': ['S exists on two hosts'],
   'server-crashing': ['S keeps crashing'],
+  'simulated-failure': ['A simulated failure is in effect'],
   'size-changed': ['The size of V has changed', 'Size changed'],
   'standby-away': ['Standby S does not answer', 'Standby away'],
   'standby-lost': ['The standby of V is lost', 'Standby lost'],
   'source-exposed': ['The old disk of V could not be hidden from udev', 'Disk exposed'],
+  'source-moved': ['The source of V has moved', 'Source moved'],
   'source-unverified': ['V has not been verified since its disk was last closed', 'Unverified'],
   'storage-away': ['Storage server S does not answer', 'Storage away'],
   'storage-damaged': ['The log or metadata of X is damaged', 'Source damaged'],
@@ -89,6 +97,11 @@ const KINDS = {
   'storage-old': ['The data of X was rolled back', 'Rolled back'],
   'supervisor-away': ['A supervisor is not running'],
   'temporal-away': ['Temporal does not answer, so no runs start'],
+  'task-failing': ['A background task of S keeps failing'],
+  'vm-drill-failed': ['The restore drill of VM V has failed or is overdue', 'Drill failed'],
+  'vm-incomplete': ['The backup of VM V is incomplete', 'Incomplete'],
+  'vm-scratch-short': ['The backups of VM V run out of scratch space', 'Out of space'],
+  'vm-unprotected': ['Some VMs on the host of S are not backed up'],
   'volume-rewritten': ['Most of V was rewritten', 'Rewritten'],
   'volume-unknown': ['V is missing from the catalog'],
   'voters-together': ['A single failure would stop the catalog'],
@@ -98,7 +111,8 @@ const KINDS = {
 export const stateWord = finding => KINDS[finding.kind]?.[1];
 
 function heading({ kind, volume, server }) {
-  const subjects = { V: volume, S: server, X: volume ?? server };
+  const name = kind.startsWith('vm-') ? volume?.replace(/-definition$/, '') : volume;
+  const subjects = { V: name, S: server, X: name ?? server };
   const template = KINDS[kind]?.[0];
   if (template?.match(/\b[VSX]\b/g)?.every(letter => subjects[letter]) ?? template) {
     return template.replace(/\b[VSX]\b/g, letter => subjects[letter]);

@@ -54,7 +54,7 @@ class ModuleTableIT {
   private static final Map<String, List<String>> FOREIGN =
       Map.of(
           "wire-protocol",
-          List.of("com.fasterxml.jackson."),
+          List.of("com.fasterxml.jackson.", "org.slf4j."),
           "native",
           List.of("com.sun.jna.", "com.sun.nio.file.", "com.fasterxml.jackson."),
           "role-servers",

@@ -300,6 +300,17 @@ class GatewayIT {
   }
 
   @Test
+  void revokingANameAlsoEndsItsUnopenedLinks() throws Exception {
+    String session = signIn("g0");
+    String unopened = link();
+
+    group.console().revoke("bob");
+
+    awaitRevoked("g1", session);
+    assertThat(exchange("g1", unopened).error()).contains("revoked");
+  }
+
+  @Test
   void signingOutAndRevokingEndAPassAtAllGateways() throws Exception {
     String signedOut = signIn("g0");
     ConsoleClient.Token revoked = group.console().token(pass("*", Right.SEE));
@@ -522,6 +533,7 @@ class GatewayIT {
             List.of("ca/ca.crt"),
             List.of(),
             "/",
+            List.of(),
             List.of());
     HostReport report = new HostReport(node, directory, false, facts, Map.of());
     return group

@@ -29,8 +29,10 @@ final class Linux {
   /** Refuses a symbolic link as the last path component. The value differs on aarch64. */
   static final int O_NOFOLLOW = System.getProperty("os.arch").equals("aarch64") ? 0100000 : 0400000;
 
-  private static final int O_DIRECTORY =
-      System.getProperty("os.arch").equals("aarch64") ? 040000 : 0200000;
+  /** Opens a name without opening the file, so it has no side effects and never blocks. */
+  static final int O_PATH = 010000000;
+
+  static final int O_DIRECTORY = System.getProperty("os.arch").equals("aarch64") ? 040000 : 0200000;
   static final int O_TMPFILE = 020000000 | O_DIRECTORY;
 
   static final int SEEK_END = 2;

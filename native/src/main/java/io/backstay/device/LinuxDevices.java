@@ -20,6 +20,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
 import java.util.Optional;
 
 /**
@@ -175,7 +176,7 @@ public final class LinuxDevices implements Devices {
         return true;
       }
     }
-    Files.delete(at);
+    delete(to);
     return false;
   }
 
@@ -196,9 +197,15 @@ public final class LinuxDevices implements Devices {
 
   @Override
   public void rename(String from, String to) throws IOException {
-    Path at = TrustedLinks.followParent(absolute(to));
-    LinuxFile.renameToNew(TrustedLinks.followParent(absolute(from)).toString(), at.toString());
-    LinuxFile.syncDirectory(at.getParent().toString());
+    try (PathHandle source = PathHandle.directory(absolute(from).getParent());
+        PathHandle target = PathHandle.directory(absolute(to).getParent())) {
+      LinuxFile.renameToNew(
+          source.path().resolve(absolute(from).getFileName()).toString(),
+          target.path().resolve(absolute(to).getFileName()).toString());
+      target.sync();
+    } catch (FileAlreadyExistsException e) {
+      throw new FileAlreadyExistsException(to);
+    }
   }
 
   @Override
@@ -213,8 +220,16 @@ public final class LinuxDevices implements Devices {
 
   @Override
   public void delete(String path) throws IOException {
-    Path at = TrustedLinks.followParent(absolute(path));
-    if (Files.deleteIfExists(at)) LinuxFile.syncDirectory(at.getParent().toString());
+    try (PathHandle parent = PathHandle.directory(absolute(path).getParent())) {
+      if (parent.delete(absolute(path).getFileName().toString())) parent.sync();
+    } catch (NoSuchFileException e) {
+      // It is gone with its directory.
+    }
+  }
+
+  @Override
+  public Optional<Instant> modified(String path) throws IOException {
+    return Optional.of(FileStatus.of(absolute(path)).modified());
   }
 
   @Override

@@ -62,7 +62,15 @@ final class LinuxFile implements Closeable {
    * @param flags O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_TMPFILE
    */
   static LinuxFile open(String path, int flags) throws IOException {
-    return NativeThreads.call(() -> new LinuxFile(path, (int) opened(path, flags)));
+    return open(path, flags, path);
+  }
+
+  /** Like {@link #open(String, int)}, with another path for error messages. */
+  static LinuxFile open(String path, int flags, String description) throws IOException {
+    return NativeThreads.call(() -> {
+      long result = uninterrupted(() -> Linux.open(path, flags | ALWAYS, OWNER_ONLY));
+      return new LinuxFile(description, (int) checked("open", description, result));
+    });
   }
 
   /**

@@ -1,13 +1,10 @@
 package io.backstay.device;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
@@ -22,38 +19,16 @@ public final class SmallFile {
   private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
+  private static final int BYTES_MAX = 64 << 20;
+
   private SmallFile() {}
 
   /**
-   * Reads a file in a directory that may belong to another user. Fails on a link, which could point
-   * to one of root's secrets.
+   * Reads a file of at most 64 MiB in a directory that may belong to another user. Fails on a link,
+   * which could point to one of root's secrets, and on a named pipe, which would block.
    */
   public static byte[] read(Path file) throws IOException {
-    try (InputStream content = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-      return content.readAllBytes();
-    }
-  }
-
-  /**
-   * Like {@link #replace}, but fails if the file's directory is a link. Another user could replace
-   * the directory with a link at any time (rule U5).
-   */
-  public static void replaceBelowOther(Path file, byte[] content) throws IOException {
-    Path parent = file.getParent();
-    Path fresh = Path.of(temporaryName(file));
-    try (var above = Files.newDirectoryStream(parent.getParent());
-        var in =
-            ((SecureDirectoryStream<Path>) above)
-                .newDirectoryStream(parent.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
-      try (var channel = (FileChannel) in.newByteChannel(fresh, NEW, OWNER_ONLY)) {
-        write(channel, content);
-      }
-      in.move(fresh, in, file.getFileName());
-      try (var directory =
-          (FileChannel) in.newByteChannel(Path.of("."), Set.of(StandardOpenOption.READ))) {
-        directory.force(true);
-      }
-    }
+    return PathHandle.read(file, BYTES_MAX);
   }
 
   /**

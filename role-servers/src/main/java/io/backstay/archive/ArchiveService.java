@@ -29,6 +29,7 @@ import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeKind;
 import io.backstay.nbd.VolumeDoor;
 import io.backstay.pool.Pool;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.SharedMemories;
 import io.backstay.server.CommandRights;
 import io.backstay.server.DestroyCheck;
@@ -87,6 +88,7 @@ public final class ArchiveService implements RoleService {
   private final ArchiveOperations role;
   private final Operations<ArchiveVolume> operations;
   private final Targets targets;
+  private final PeriodicTask restoreExpiry;
   private final Optional<OpenExports> exports;
   private final Optional<FileService> files;
   private final BorrowedPoints borrowed;
@@ -123,6 +125,9 @@ public final class ArchiveService implements RoleService {
     this.rights = new CommandRights(parts.servers(), volume -> store.get(volume).record());
     this.histories = new VolumeHistories(store, parts.time());
     this.targets = new Targets(parts);
+    this.restoreExpiry =
+        new PeriodicTask(
+            parts.time(), "delete old restores", Duration.ofHours(1), targets::deleteExpired);
     this.points = new PointImages(store, histories);
     this.earlier = new EarlierVolumes(parts, store, histories, points);
     this.diffs = new DiffIntake(parts, store, histories, earlier);
@@ -176,6 +181,7 @@ public final class ArchiveService implements RoleService {
     parts.crashes().load();
     parts.uses().begin(List.of());
     targets.forgetOld();
+    restoreExpiry.start();
     histories.start();
     for (ArchiveVolume volume : store.all()) points.look(volume.volume());
     if (exports.isPresent()) exports.get().start();
@@ -277,6 +283,7 @@ public final class ArchiveService implements RoleService {
 
   @Override
   public void stop() throws InterruptedException {
+    restoreExpiry.stop();
     parts.crashes().stop();
     earlier.stop();
     deletion.stop();

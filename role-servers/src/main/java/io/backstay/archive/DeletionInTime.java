@@ -4,7 +4,7 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.retention.DeletedVolumes;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Work;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.Operations;
 import io.backstay.volume.VolumeStore;
@@ -30,7 +30,7 @@ final class DeletionInTime {
   private final VolumeStore<ArchiveVolume> store;
   private final DeletedVolumes volumes;
   private final Operations<ArchiveVolume> operations;
-  private final Gate ended;
+  private final PeriodicTask task;
 
   DeletionInTime(
       RoleParts parts,
@@ -41,30 +41,24 @@ final class DeletionInTime {
     this.store = store;
     this.volumes = volumes;
     this.operations = operations;
-    this.ended = parts.time().gate();
+    this.task =
+        new PeriodicTask(parts.time(), "purge deleted data", LOOK_EVERY, this::purge).longRunning();
   }
 
   void start() {
-    parts.time().fork("purge deleted data", this::untilEnded);
+    task.start();
   }
 
   void stop() {
-    ended.open();
+    task.stop();
   }
 
-  private void untilEnded() {
-    try {
-      while (!ended.await(LOOK_EVERY)) {
-        // Ask the catalog first: a volume may have been undeleted while this archive was offline
-        // (rule R0b).
-        Optional<CatalogView> view = catalog();
-        if (view.isEmpty()) continue;
-        volumes.deleteInTime(view.get());
-        for (ArchiveVolume volume : store.all()) if (isDue(volume)) retain(volume.volume());
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  private void purge() throws InterruptedException {
+    // Ask the catalog first: a volume may have been undeleted while this archive was offline.
+    Optional<CatalogView> view = catalog();
+    if (view.isEmpty()) return;
+    volumes.deleteInTime(view.get());
+    for (ArchiveVolume volume : store.all()) if (isDue(volume)) retain(volume.volume());
   }
 
   private Optional<CatalogView> catalog() throws InterruptedException {

@@ -2,6 +2,7 @@ package io.backstay.archive;
 
 import io.backstay.seam.Directory;
 import io.backstay.seam.Mounts;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.ServerProcess;
@@ -60,9 +61,14 @@ public final class KitsOnDisks {
     this.time = time;
   }
 
-  /** Runs until the process ends. */
-  public void run() {
-    time.repeat(EVERY, () -> pool.get().ifPresent(this::update));
+  /** Keeps the copies up to date until the process ends. */
+  public void start() {
+    new PeriodicTask(
+            time,
+            "copy the recovery kit to the disks",
+            EVERY,
+            () -> pool.get().ifPresent(this::update))
+        .startOnPlatformThread();
   }
 
   void update(PoolFacts facts) {

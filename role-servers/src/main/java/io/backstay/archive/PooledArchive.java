@@ -10,6 +10,7 @@ import io.backstay.seam.ErasureCode;
 import io.backstay.seam.Gate;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Mounts;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.server.CommandRights;
 import io.backstay.server.RoleParts;
 import io.backstay.server.RoleService;
@@ -121,18 +122,14 @@ public final class PooledArchive implements RoleService {
   public void measure(MeterRegistry registry) {
     metrics = Optional.of(registry);
     PoolMeters meters = new PoolMeters(registry);
-    parts.time().fork("pool meters", () -> refresh(meters));
-  }
-
-  private void refresh(PoolMeters meters) {
-    try {
-      while (!isEnding) {
-        meters.show(pool.facts());
-        parts.time().sleep(METERS_EVERY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    new PeriodicTask(
+            parts.time(),
+            "update the pool's metrics",
+            METERS_EVERY,
+            () -> {
+              if (!isEnding) meters.show(pool.facts());
+            })
+        .startNow();
   }
 
   @Override

@@ -12,19 +12,19 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
 
 /**
  * An object store together with its key. Thread-safe.
  *
  * <pre>
- *   backstay-KEYID                      marks the place as belonging to this key
+ *   backstay-KEYID-MEDIUM-MAC           the {@link Marker}
  *   kits/WRITER/ID                      a recovery kit, encrypted with the operator's passphrase
  *   catalogs/WRITER/ID                  a copy of the catalog
  *   records/VOLUME/SERIES/UPLOAD/ID     a {@link PointRecord}
@@ -46,6 +46,20 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
   /** Limits the memory that a forged object can take. The catalog is the largest real one. */
   private static final int SMALL_BYTES_MAX = BucketKey.roomFor(LongMessages.BYTES_MAX);
 
+  /** The limit for records and manifests, of which several are read at once. */
+  private static final int RECORD_BYTES_MAX = 4 << 20;
+
+  /** Limits the memory for a listing of records: more than ten years of hourly points. */
+  public static final int RECORDS_MAX = 100_000;
+
+  /** The names of all objects except markers. Nothing else in a bucket is read or deleted. */
+  private static final Pattern OBJECT_NAME =
+      Pattern.compile(
+          "(probes|(kits|catalogs)/ID|(records|pieces)/ID/ID/ID)/ID(\\.tmp)?"
+              .replace("ID", "[0-9a-f]{16}"));
+
+  private static final int VERSION_CHARACTERS_MAX = 256;
+
   /** Receives the pieces of a record, one manifest at a time. */
   public interface Batches<E extends Exception> {
     void accept(List<ObjectRef> pieces) throws IOException, InterruptedException, E;
@@ -57,23 +71,35 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
   }
 
   /**
-   * Checks that this is still the place that the key was made for. Otherwise, uploads could fill
-   * the empty mount point of a missing disk.
+   * Checks that this is still a place that the key was made for. Otherwise, uploads could fill the
+   * empty mount point of a missing disk.
+   *
+   * @return the id of the {@link Marker#medium medium}
    */
-  public void requireMarker() throws IOException {
-    if (markers().contains(MARKER + key.id())) return;
-    throw new BucketException(
-        Refusal.of(RefusalCode.NOT_FOUND, "the bucket does not contain this group's copy")
-            .found("the object %s%s is missing".formatted(MARKER, key.id()))
-            .next(
-                "if it is a directory, mount its disk; if the bucket was emptied, repeat 'backstay bucket add'"));
+  public String requireMarker() throws IOException {
+    return medium()
+        .orElseThrow(() ->
+            new BucketException(
+                Refusal.of(RefusalCode.NOT_FOUND, "the bucket does not contain this group's copy")
+                    .found("it has no object %s%s-*".formatted(MARKER, key.id()))
+                    .next(
+                        "if it is a directory, mount its disk; for a new disk or an emptied bucket, repeat 'backstay bucket add'")));
   }
 
-  Set<String> markers() throws IOException {
-    Set<String> names = new HashSet<>();
-    store.list(MARKER, entry -> names.add(entry.object().name()));
-    names.removeIf(name -> !name.matches(MARKER + "\\p{XDigit}{16}"));
-    return names;
+  /** Like {@link #requireMarker}, but empty if the marker is missing. */
+  public Optional<String> medium() throws IOException {
+    return Marker.in(store).stream()
+        .filter(marker -> marker.isSignedBy(key))
+        .map(Marker::medium)
+        .min(Comparator.naturalOrder());
+  }
+
+  /** Fails if another disk has been mounted since an operation began. Retrying uses that disk. */
+  public void requireMedium(String expected) throws IOException {
+    if (requireMarker().equals(expected)) return;
+    throw new BucketException(
+        Refusal.of(
+            RefusalCode.UNREACHABLE, "the bucket's disk was exchanged during the operation"));
   }
 
   /** Encrypts a small object, and stores it under a new name with this prefix. */
@@ -106,7 +132,9 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
 
   /** Downloads a small object as it is stored. */
   public static byte[] download(ObjectStore store, ObjectRef object) throws IOException {
-    if (object.bytes() > SMALL_BYTES_MAX) throw BucketException.damaged(object, "is too large");
+    boolean isGroupFile = object.name().startsWith(KITS) || object.name().startsWith(CATALOGS);
+    if (object.bytes() < 0 || object.bytes() > (isGroupFile ? SMALL_BYTES_MAX : RECORD_BYTES_MAX))
+      throw BucketException.damaged(object, "is too large");
     ByteBuffer content = ByteBuffer.allocate((int) object.bytes());
     store.get(object, content);
     return content.array();
@@ -121,6 +149,30 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
   }
 
   /**
+   * Visits the entries with this prefix whose names have our format.
+   *
+   * @param entriesMax the listing fails if it has more of them
+   */
+  public static void listOwn(
+      ObjectStore store, String prefix, int entriesMax, ObjectStore.Visitor visitor)
+      throws IOException {
+    AtomicLong entries = new AtomicLong();
+    store.list(
+        prefix,
+        entry -> {
+          ObjectRef object = entry.object();
+          if (!object.name().startsWith(prefix) || !OBJECT_NAME.matcher(object.name()).matches())
+            return;
+          if (entries.incrementAndGet() > entriesMax
+              || object.version().length() > VERSION_CHARACTERS_MAX)
+            throw BucketException.invalidListing(
+                "%s has more than %d objects, or an overlong version id"
+                    .formatted(prefix, entriesMax));
+          visitor.visit(entry);
+        });
+  }
+
+  /**
    * The first version of each name with this prefix, oldest first. Delete markers and later
    * versions are ignored: no name is used twice, so they can only be an attempt to hide the
    * original (rule Q9).
@@ -128,12 +180,14 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
   public static List<ObjectStore.Entry> originals(ObjectStore store, String prefix)
       throws IOException {
     Map<String, ObjectStore.Entry> first = new TreeMap<>();
-    store.list(
+    listOwn(
+        store,
         prefix,
+        RECORDS_MAX,
         entry -> {
           String name = entry.object().name();
-          if (entry.kind() == ObjectStore.Kind.DELETE_MARKER || !name.matches(".*/\\p{XDigit}{16}"))
-            return;
+          if (entry.kind() == ObjectStore.Kind.DELETE_MARKER
+              || name.endsWith(DirectoryStore.TEMPORARY)) return;
           first.put(name, entry); // Versions are listed newest first.
         });
     return first.values().stream()
@@ -142,24 +196,28 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
   }
 
   /**
-   * Deletes all versions and markers with this prefix.
+   * Deletes all versions and delete markers of our objects with this prefix.
    *
    * @return false if the store refused to delete some of them
    */
   public boolean deleteAll(String prefix) throws IOException {
     // Deleting during a listing can make a store skip entries, so take one page at a time.
-    while (true) {
+    for (List<ObjectRef> previous = List.of(); ; ) {
       List<ObjectRef> page = new ArrayList<>();
       try {
-        store.list(
+        listOwn(
+            store,
             prefix,
+            Integer.MAX_VALUE,
             entry -> {
               if (page.size() == ObjectStore.PAGE_ENTRIES) throw new PageIsFull();
               page.add(entry.object());
             });
         return deleteAll(page);
       } catch (PageIsFull e) {
-        if (!deleteAll(page)) return false;
+        // A store may claim to delete objects, and keep them.
+        if (page.equals(previous) || !deleteAll(page)) return false;
+        previous = page;
       }
     }
   }

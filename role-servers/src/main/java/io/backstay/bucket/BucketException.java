@@ -35,6 +35,24 @@ public final class BucketException extends IOException implements Explained {
         Optional.of(object));
   }
 
+  /** For an object, or a prefix of objects, that no lock of ours protects. */
+  public static BucketException deletionDenied(String name) {
+    return new BucketException(
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED,
+                "the store refuses to delete an object that Backstay has not locked")
+            .attempted("delete " + name)
+            .next(
+                "allow s3:DeleteObject and s3:DeleteObjectVersion, and remove any default retention or legal hold"));
+  }
+
+  static BucketException invalidListing(String found) {
+    return new BucketException(
+        Refusal.of(RefusalCode.UNSUPPORTED, "the bucket's listing cannot be used")
+            .found(found)
+            .next("check the store, and who else writes to the bucket"));
+  }
+
   static BucketException ofOtherSize(ObjectRef object, long foundBytes) {
     return damaged(object, "has %d bytes instead of %d".formatted(foundBytes, object.bytes()));
   }

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * Tries everything that uploads, restores and retention will need, so that a bucket which cannot
@@ -20,7 +19,7 @@ public record BucketProbe(Bucket bucket) {
   private static final Duration TEST_LOCK = Duration.ofMinutes(10);
 
   private static final byte[] MARKER_TEXT =
-      "An encrypted copy made by Backstay, format 1. To read it: backstay bucket points --help\n"
+      "An encrypted copy made by Backstay, format 2. To read it: backstay bucket points --help\n"
           .getBytes(StandardCharsets.US_ASCII);
 
   /**
@@ -29,12 +28,11 @@ public record BucketProbe(Bucket bucket) {
    * @param lock zero if no locks are wanted
    */
   public void run(Duration lock) throws IOException {
-    Set<String> markers = bucket.markers();
-    String own = Bucket.MARKER + bucket.key().id();
-    if (!markers.isEmpty() && !markers.contains(own))
+    boolean isNew = Marker.in(bucket.store()).isEmpty();
+    if (!isNew && bucket.medium().isEmpty())
       throw refused(
           RefusalCode.NOT_EMPTY,
-          "this address already holds a copy with another key",
+          "this address already holds a copy with another key, or in an older format",
           "choose another prefix or directory; to recover the group that made the copy: backstay kit restore URL");
     ObjectRef plain = bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.empty());
     bucket.read(plain);
@@ -43,15 +41,22 @@ public record BucketProbe(Bucket bucket) {
           RefusalCode.UNSUPPORTED,
           "the store does not list an object that it has just accepted",
           "use a store with consistent listings");
-    if (!bucket.store().delete(plain))
-      throw refused(
-          RefusalCode.NOT_AUTHORISED,
-          "the store refuses to delete an object that Backstay has not locked",
-          "allow s3:DeleteObject and s3:DeleteObjectVersion, and remove any default retention from the bucket");
+    if (!bucket.store().delete(plain)) throw BucketException.deletionDenied(plain.name());
     if (!lock.isZero())
       proveLocks(
           new ObjectLocks(bucket, lock).now().plus(TEST_LOCK).truncatedTo(ChronoUnit.SECONDS));
-    if (markers.isEmpty()) bucket.store().put(own, ByteBuffer.wrap(MARKER_TEXT), Optional.empty());
+    if (isNew)
+      bucket
+          .store()
+          .put(
+              Marker.of(bucket.key(), bucket.newId()).name(),
+              ByteBuffer.wrap(MARKER_TEXT),
+              Optional.empty());
+  }
+
+  /** Whether the store deletes an unlocked object. It gives the same error for a lock. */
+  public boolean canDelete() throws IOException {
+    return bucket.store().delete(bucket.write(Bucket.PROBES, MARKER_TEXT, Optional.empty()));
   }
 
   /** Some stores accept a lock and then ignore it, so only a failed deletion is proof (rule Q8). */

@@ -1,145 +1,198 @@
 package io.backstay.bucket;
 
-import io.backstay.device.FileDirectory;
+import io.backstay.device.PathHandle;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.seam.Time;
+import io.backstay.seam.UnusablePathException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Objects as files below a directory, such as a USB disk or an NFS mount. There are no versions and
  * no locks. The directory itself is never created, because its absence usually means that a disk is
  * not mounted.
+ *
+ * <p>Somebody else may control the directory, so no link in it is followed. Its mount may hang, so
+ * each request runs on a {@link StallGuard}'s thread.
  */
 final class DirectoryStore implements ObjectStore {
   /** Listings include such files, so that a crash's leftovers are deleted with their upload. */
-  private static final String TEMPORARY = ".tmp";
+  static final String TEMPORARY = ".tmp";
 
   /**
-   * Empty directories at this depth belong to one upload, so no other thread is about to use them.
+   * The depth of the deepest directories. Each belongs to one upload, so once it is empty, no other
+   * thread is about to use it.
    */
   private static final int UPLOAD_DEPTH = 4;
 
+  private static final int CHUNK_BYTES = 256 << 10;
+
   private final Path root;
+  private final StallGuard guard;
   private volatile boolean hadMarker;
 
-  DirectoryStore(Path root) {
+  DirectoryStore(Path root, Time time) {
     this.root = root;
+    this.guard = new StallGuard(root, time);
   }
 
   @Override
   public ObjectRef put(String name, ByteBuffer content, Optional<Instant> lockedUntil)
       throws IOException {
-    requireRoot();
-    Path file = path(name);
-    Path temporary = path(name + TEMPORARY);
-    try {
-      FileDirectory parent = FileDirectory.at(file.getParent());
-      try (FileChannel out =
-          FileChannel.open(temporary, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-        for (ByteBuffer rest = content.duplicate(); rest.hasRemaining(); ) out.write(rest);
-        out.force(true);
-      }
-      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-      parent.sync();
-      return new ObjectRef(name, "", content.remaining());
-    } catch (IOException e) {
-      temporary.toFile().delete();
-      throw failure("write " + name, e);
+    List<String> parts = split(new ObjectRef(name, "", 0));
+    String temporary = parts.getLast() + TEMPORARY;
+    ByteBuffer rest = content.duplicate();
+    int bytes = rest.remaining();
+    return request(
+        "write " + name,
+        caller -> {
+          try (PathHandle parent = descend(parents(parts), PathHandle::createChild)) {
+            try (FileChannel out = parent.createFile(temporary)) {
+              write(rest, out, caller);
+              out.force(true);
+              parent.rename(temporary, parts.getLast());
+            } catch (IOException e) {
+              parent.delete(temporary);
+              throw e;
+            }
+            parent.sync();
+          }
+          return new ObjectRef(name, "", bytes);
+        });
+  }
+
+  private static void write(ByteBuffer content, FileChannel out, StallGuard.Caller caller)
+      throws IOException {
+    byte[] chunk = new byte[Math.min(CHUNK_BYTES, content.remaining())];
+    while (content.hasRemaining()) {
+      int length = Math.min(chunk.length, content.remaining());
+      caller.access(() -> content.get(chunk, 0, length));
+      for (ByteBuffer left = ByteBuffer.wrap(chunk, 0, length); left.hasRemaining(); )
+        out.write(left);
     }
   }
 
   @Override
   public void get(ObjectRef object, ByteBuffer into) throws IOException {
-    require(object);
-    ByteBuffer content = into.slice(into.position(), (int) object.bytes());
-    try (FileChannel in = FileChannel.open(path(object.name()))) {
-      while (content.hasRemaining())
-        if (in.read(content) < 0) throw new EOFException("the file has become shorter");
-    } catch (IOException e) {
-      throw failure("read " + object.name(), e);
-    }
-    into.position(into.position() + content.position());
+    request(
+        "read " + object.name(),
+        caller -> {
+          try (FileChannel in = open(object)) {
+            byte[] chunk = new byte[(int) Math.min(CHUNK_BYTES, object.bytes())];
+            for (long left = object.bytes(); left > 0; ) {
+              int count = in.read(ByteBuffer.wrap(chunk, 0, (int) Math.min(chunk.length, left)));
+              if (count < 0) throw new EOFException("the file has become shorter");
+              caller.access(() -> into.put(chunk, 0, count));
+              left -= count;
+            }
+          }
+          return into;
+        });
   }
 
   @Override
-  public void require(ObjectRef object) throws IOException {
-    Path file = path(object.name());
-    long bytes;
-    try {
-      bytes = Files.size(file);
+  public ObjectRef locate(ObjectRef object) throws IOException {
+    return request(
+        "read " + object.name(),
+        _ -> {
+          open(object).close();
+          return new ObjectRef(object.name(), "", object.bytes());
+        });
+  }
+
+  private FileChannel open(ObjectRef object) throws IOException {
+    List<String> parts = split(object);
+    try (PathHandle parent = descend(parents(parts), PathHandle::child)) {
+      BasicFileAttributes found =
+          parent
+              .attributes(parts.getLast())
+              .orElseThrow(() -> new NoSuchFileException(object.name()));
+      if (!found.isRegularFile()) throw BucketException.damaged(object, "is not a regular file");
+      if (found.size() != object.bytes()) throw BucketException.ofOtherSize(object, found.size());
+      return parent.openFile(parts.getLast());
     } catch (NoSuchFileException e) {
-      requireRoot();
       throw BucketException.damaged(object, "is missing");
-    } catch (IOException e) {
-      throw failure("read " + object.name(), e);
     }
-    if (bytes != object.bytes()) throw BucketException.ofOtherSize(object, bytes);
   }
 
   @Override
   public void list(String prefix, Visitor visitor) throws IOException {
-    requireRoot();
-    list(prefix.substring(0, prefix.lastIndexOf('/') + 1), prefix, visitor);
+    String start = prefix.substring(0, prefix.lastIndexOf('/') + 1);
+    List<String> parts = start.isEmpty() ? List.of() : List.of(start.split("/"));
+    request(
+        "list " + start,
+        caller -> {
+          try (PathHandle directory = descend(parts, PathHandle::child)) {
+            new Listing(prefix, visitor, caller).visit(directory, start, parts.size());
+          } catch (NoSuchFileException e) {
+            // Nothing has this prefix.
+          }
+          return visitor;
+        });
   }
 
-  private void list(String directory, String prefix, Visitor visitor) throws IOException {
-    for (String child : children(directory)) {
-      String name = directory + child;
-      if (!name.startsWith(prefix) || name.equals("lost+found")) continue;
-      BasicFileAttributes found;
-      try {
-        found =
-            Files.readAttributes(path(name), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-      } catch (NoSuchFileException e) {
-        continue; // Another thread or archive has just renamed or deleted it.
-      }
-      if (found.isDirectory()) list(name + "/", prefix, visitor);
-      else
-        visitor.visit(
-            new Entry(
-                new ObjectRef(name, "", found.size()),
-                Kind.DATA,
-                found.lastModifiedTime().toInstant()));
-    }
-  }
-
-  private List<String> children(String directory) throws IOException {
-    try (Stream<Path> all = Files.list(path(directory))) {
-      return all.map(one -> one.getFileName().toString()).sorted().toList();
-    } catch (NoSuchFileException e) {
-      return List.of();
-    } catch (IOException e) {
-      throw failure("list " + directory, e);
+  /** Skips links and special files, and directories that are deeper than any of ours. */
+  private record Listing(String prefix, Visitor visitor, StallGuard.Caller caller) {
+    void visit(PathHandle directory, String path, int depth) throws IOException {
+      directory.scan(child -> {
+        String name = path + child;
+        if (!name.startsWith(prefix) || name.equals("lost+found")) return;
+        // Another thread or archive may have just renamed or deleted the entry.
+        BasicFileAttributes found = directory.attributes(child).orElse(null);
+        if (found == null) return;
+        if (found.isRegularFile()) {
+          var entry =
+              new Entry(
+                  new ObjectRef(name, "", found.size()),
+                  Kind.DATA,
+                  found.lastModifiedTime().toInstant());
+          caller.access(() -> visitor.visit(entry));
+        } else if (found.isDirectory() && depth < UPLOAD_DEPTH) {
+          try (PathHandle below = directory.child(child)) {
+            visit(below, name + "/", depth + 1);
+          } catch (NoSuchFileException e) {
+            // The last object of an upload has just been deleted.
+          }
+        }
+      });
     }
   }
 
   @Override
   public boolean delete(ObjectRef object) throws IOException {
-    Path file = path(object.name());
-    try {
-      // A record must be gone for good before its pieces are deleted.
-      if (Files.deleteIfExists(file)) FileDirectory.at(file.getParent()).sync();
-    } catch (IOException e) {
-      throw failure("delete " + object.name(), e);
+    List<String> parts = split(object);
+    return request(
+        "delete " + object.name(),
+        _ -> {
+          try (PathHandle parent = descend(parents(parts), PathHandle::child)) {
+            // A record must be gone for good before its pieces are deleted.
+            if (parent.delete(parts.getLast())) parent.sync();
+            if (parts.size() > UPLOAD_DEPTH) deleteIfEmpty(parents(parts));
+          } catch (NoSuchFileException e) {
+            // Its directory is gone too.
+          }
+          return true;
+        });
+  }
+
+  private void deleteIfEmpty(List<String> directory) throws IOException {
+    try (PathHandle parent = descend(parents(directory), PathHandle::child)) {
+      parent.delete(directory.getLast());
+    } catch (DirectoryNotEmptyException e) {
+      // The upload has more objects.
     }
-    if (root.relativize(file).getNameCount() > UPLOAD_DEPTH)
-      file.getParent().toFile().delete(); // Has no effect unless the directory is empty.
-    return true;
   }
 
   @Override
@@ -158,39 +211,94 @@ final class DirectoryStore implements ObjectStore {
   }
 
   /** A forged record must not lead to a file outside the directory. */
-  private Path path(String name) throws BucketException {
-    Path path = root.resolve(name).normalize();
-    if (path.startsWith(root.normalize())) return path;
-    throw BucketException.damaged(new ObjectRef(name, "", 0), "is not the name of an object");
+  private static List<String> split(ObjectRef object) throws BucketException {
+    List<String> parts = List.of(object.name().split("/", -1));
+    if (parts.size() <= UPLOAD_DEPTH + 1
+        && parts.stream().allMatch(part -> part.matches("\\w[\\w.-]{0,127}"))) return parts;
+    throw BucketException.damaged(object, "is not the name of an object");
+  }
+
+  private static List<String> parents(List<String> parts) {
+    return parts.subList(0, parts.size() - 1);
+  }
+
+  private interface Step {
+    PathHandle next(PathHandle parent, String name) throws IOException;
+  }
+
+  private PathHandle descend(List<String> names, Step step) throws IOException {
+    PathHandle current = openRoot();
+    for (String name : names)
+      try (PathHandle parent = current) {
+        current = step.next(parent, name);
+      }
+    return current;
   }
 
   /**
-   * Fails if the directory is missing, or no longer has the marker file that was seen earlier. An
+   * Fails if the directory is missing, or no longer has a marker although it had one earlier. An
    * unmounted disk leaves an empty mount point, and uploads to that would fill the wrong disk.
    */
-  private void requireRoot() throws IOException {
-    if (!Files.isDirectory(root))
+  private PathHandle openRoot() throws IOException {
+    PathHandle directory;
+    try {
+      directory = PathHandle.directory(root);
+    } catch (NoSuchFileException e) {
       throw new BucketException(
           Refusal.of(RefusalCode.NOT_FOUND, "the directory %s does not exist".formatted(root))
               .next("mount its disk, or create the directory"));
-    if (children("").stream().anyMatch(name -> name.startsWith(Bucket.MARKER))) hadMarker = true;
+    }
+    try {
+      requireMarker(directory);
+      return directory;
+    } catch (IOException e) {
+      directory.close();
+      throw e;
+    }
+  }
+
+  private void requireMarker(PathHandle directory) throws IOException {
+    AtomicBoolean hasMarker = new AtomicBoolean();
+    directory.scan(name -> hasMarker.compareAndSet(false, name.startsWith(Bucket.MARKER)));
+    if (hasMarker.get()) hadMarker = true;
     else if (hadMarker)
       throw new BucketException(
           Refusal.of(RefusalCode.NOT_FOUND, "the copy in %s has disappeared".formatted(root))
-              .next("mount its disk; if the directory was emptied, repeat 'backstay bucket add'"));
+              .next("mount its disk; for a new or emptied disk, repeat 'backstay bucket add'"));
+  }
+
+  private <T> T request(String attempted, StallGuard.Request<T> request) throws IOException {
+    return guard.run(
+        attempted,
+        caller -> {
+          try {
+            return request.run(caller);
+          } catch (BucketException e) {
+            throw e;
+          } catch (IOException e) {
+            throw failure(attempted, e);
+          }
+        });
   }
 
   private BucketException failure(String attempted, IOException cause) {
-    boolean isDenied = cause instanceof AccessDeniedException;
-    return new BucketException(
-        Refusal.of(
-                isDenied ? RefusalCode.NOT_AUTHORISED : RefusalCode.SERVER_FAILED,
-                "cannot use the directory " + root)
-            .attempted(attempted)
-            .found(isDenied ? "permission denied: " + cause.getMessage() : cause.getMessage())
-            .next(
-                isDenied
-                    ? "give the archive's user read and write access to the directory"
-                    : "check that its disk is mounted, writable and not full"));
+    String message = "cannot use the directory " + root;
+    Refusal refusal =
+        switch (cause) {
+          case AccessDeniedException _ ->
+              Refusal.of(RefusalCode.NOT_AUTHORISED, message)
+                  .found("permission denied: " + cause.getMessage())
+                  .next("give the archive's user read and write access to the directory");
+          case UnusablePathException _ ->
+              Refusal.of(RefusalCode.UNUSABLE_PATH, message)
+                  .found(cause.getMessage())
+                  .next(
+                      "check that its disk is writable, and that nobody else has changed the directory");
+          default ->
+              Refusal.of(RefusalCode.SERVER_FAILED, message)
+                  .found(String.valueOf(cause.getMessage()))
+                  .next("check that its disk is mounted, writable and not full");
+        };
+    return new BucketException(refusal.attempted(attempted));
   }
 }

@@ -1,5 +1,7 @@
 package io.backstay.bucket;
 
+import java.util.Objects;
+
 /**
  * One version of an object.
  *
@@ -7,4 +9,9 @@ package io.backstay.bucket;
  * @param version empty if the store keeps no versions
  * @param bytes the stored size
  */
-public record ObjectRef(String name, String version, long bytes) {}
+public record ObjectRef(String name, String version, long bytes) {
+  public ObjectRef {
+    Objects.requireNonNull(name, "name");
+    Objects.requireNonNull(version, "version");
+  }
+}

@@ -2,6 +2,7 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
+import io.backstay.seam.Time;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -13,6 +14,9 @@ import java.util.Optional;
 /**
  * An S3 bucket or a directory. Thread-safe. Objects appear completely or not at all. All methods
  * report the store's failures as {@link BucketException}.
+ *
+ * <p>Objects get new version ids when a bucket is copied. If a reference names a version that the
+ * store does not have, reading and locking therefore use the oldest version with that name.
  */
 public interface ObjectStore extends Closeable {
   /** The most entries that one listing request returns. */
@@ -38,10 +42,10 @@ public interface ObjectStore extends Closeable {
   }
 
   /** Opens the store at an address. No request is sent yet. */
-  static ObjectStore at(BucketAddress address, Optional<BucketCredentials> credentials) {
+  static ObjectStore at(BucketAddress address, Optional<BucketCredentials> credentials, Time time) {
     return address.isDirectory()
-        ? new DirectoryStore(Path.of(address.url()))
-        : new S3Store(address, credentials.orElseThrow());
+        ? new DirectoryStore(Path.of(address.url()), time)
+        : new S3Store(address, credentials.orElseThrow(), time);
   }
 
   /**
@@ -57,8 +61,12 @@ public interface ObjectStore extends Closeable {
    */
   void get(ObjectRef object, ByteBuffer into) throws IOException;
 
-  /** Like {@link #get}, but checks only that the object exists and has the right size. */
-  void require(ObjectRef object) throws IOException;
+  /**
+   * Like {@link #get}, but checks only that the object exists and has the right size.
+   *
+   * @return the object with the version that it has in this store
+   */
+  ObjectRef locate(ObjectRef object) throws IOException;
 
   /**
    * Visits all versions of all objects whose names start with the prefix. The data versions of one

@@ -74,8 +74,8 @@ public final class PatientStore implements ObjectStore {
   }
 
   @Override
-  public void require(ObjectRef object) throws IOException {
-    store.require(object);
+  public ObjectRef locate(ObjectRef object) throws IOException {
+    return store.locate(object);
   }
 
   @Override

@@ -50,7 +50,15 @@ public final class PointIndex {
   /** The pseudonyms of all volumes that have records. */
   public Set<String> volumes() throws IOException {
     Set<String> volumes = new TreeSet<>();
-    bucket.store().list(Bucket.RECORDS, entry -> volumeOf(entry).ifPresent(volumes::add));
+    Bucket.listOwn(
+        bucket.store(),
+        Bucket.RECORDS,
+        Integer.MAX_VALUE,
+        entry -> {
+          volumeOf(entry).ifPresent(volumes::add);
+          if (volumes.size() > Bucket.RECORDS_MAX)
+            throw BucketException.invalidListing("it has too many volumes");
+        });
     return volumes;
   }
 

@@ -3,6 +3,7 @@ package io.backstay.bucket;
 import io.backstay.model.Point;
 import io.backstay.wire.Message;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -27,6 +28,12 @@ public record PointRecord(
     Message.LogOrigin origin,
     Optional<String> base,
     Pieces pieces) {
+  /** A forged record that lacks a field must count as damaged, and not break the whole listing. */
+  public PointRecord {
+    Stream.of(id, series, volume, archive, history, point, origin, base, pieces)
+        .forEach(Objects::requireNonNull);
+  }
+
   /**
    * The data of one upload. Older references are moved to manifests, so that even the record of a
    * huge volume stays small.
@@ -37,6 +44,11 @@ public record PointRecord(
    */
   public record Pieces(List<ObjectRef> manifests, List<ObjectRef> latest, long bytes) {
     public static final Pieces NONE = new Pieces(List.of(), List.of(), 0);
+
+    public Pieces {
+      manifests = List.copyOf(manifests);
+      latest = List.copyOf(latest);
+    }
 
     Pieces plus(ObjectRef piece) {
       return new Pieces(manifests, append(latest, piece), bytes + piece.bytes());
@@ -53,7 +65,11 @@ public record PointRecord(
   }
 
   /** A list of pieces that is stored as an object of its own. */
-  record Manifest(List<ObjectRef> pieces) {}
+  record Manifest(List<ObjectRef> pieces) {
+    Manifest {
+      pieces = List.copyOf(pieces);
+    }
+  }
 
   public PointRecord with(Pieces others) {
     return new PointRecord(id, series, volume, born, archive, history, point, origin, base, others);

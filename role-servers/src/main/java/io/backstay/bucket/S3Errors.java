@@ -11,6 +11,9 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /** Turns the SDK's exceptions into errors that say what to do next and contain no credentials. */
 record S3Errors(BucketAddress address, BucketCredentials credentials) {
+  /** The store chooses this text, and it ends up in logs and status replies. */
+  private static final int FOUND_CHARACTERS_MAX = 500;
+
   private static final Set<String> UNKNOWN_KEYS =
       Set.of("InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken");
 
@@ -36,13 +39,21 @@ record S3Errors(BucketAddress address, BucketCredentials credentials) {
   }
 
   /**
+   * A version id from another store can be invalid here. The reply to a HEAD request has no code.
+   */
+  static boolean isMissing(S3Exception refused) {
+    return refused.statusCode() == 404
+        || refused.statusCode() == 400 && Set.of("", "InvalidArgument").contains(code(refused));
+  }
+
+  /**
    * For a request about one object.
    *
    * @param verb such as "download"
    */
   BucketException of(String verb, ObjectRef object, Exception failure) {
     if (failure instanceof S3Exception refused && !code(refused).equals("NoSuchBucket")) {
-      if (refused.statusCode() == 404) return BucketException.damaged(object, "is missing");
+      if (isMissing(refused)) return BucketException.damaged(object, "is missing");
       if (code(refused).equals("InvalidObjectState"))
         return BucketException.damaged(
             object, "is in cold storage; thaw it with the store's tools");
@@ -53,8 +64,11 @@ record S3Errors(BucketAddress address, BucketCredentials credentials) {
   BucketException ofBucket(String attempted, Exception failure) {
     Refusal refusal =
         failure instanceof S3Exception refused ? answered(refused) : unreachable(failure);
+    String found = credentials.hiddenIn(refusal.found()).replaceAll("\\p{C}", "?");
     return new BucketException(
-        refusal.attempted(attempted).found(credentials.hiddenIn(refusal.found())));
+        refusal
+            .attempted(attempted)
+            .found(found.substring(0, Math.min(found.length(), FOUND_CHARACTERS_MAX))));
   }
 
   private Refusal answered(S3Exception refused) {

@@ -2,23 +2,19 @@ package io.backstay.bucket;
 
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
+import io.backstay.seam.Time;
 import io.backstay.wire.Payload;
-import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -26,9 +22,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
-import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
@@ -46,7 +41,6 @@ import software.amazon.awssdk.services.s3.S3ClientBuilder;
 import software.amazon.awssdk.services.s3.model.DeleteMarkerEntry;
 import software.amazon.awssdk.services.s3.model.ExpirationStatus;
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
-import software.amazon.awssdk.services.s3.model.ListObjectVersionsResponse;
 import software.amazon.awssdk.services.s3.model.ObjectLockMode;
 import software.amazon.awssdk.services.s3.model.ObjectLockRetention;
 import software.amazon.awssdk.services.s3.model.ObjectLockRetentionMode;
@@ -61,14 +55,20 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * Content-MD5 instead (rule Q5).
  */
 final class S3Store implements ObjectStore {
-  private static final Duration CONNECT_MAX = Duration.ofSeconds(5);
-  private static final Duration SILENCE_MAX = Duration.ofSeconds(30);
+  /** For requests that transfer no object. A store could otherwise send one byte at a time. */
+  private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(2);
+
+  /** A store could otherwise send pages forever. This allows for 1.5 PiB of pieces. */
+  private static final int PAGES_MAX = 100_000;
 
   /**
-   * A socket has no timeout for writing, so an upload is given up if it is slower than this. Four
+   * A socket has no timeout for writing, so a transfer is given up if it is slower than this. Four
    * uploads share the link, which must therefore carry about 1 Mbit/s.
    */
   private static final int BYTES_PER_SECOND_MIN = 32 << 10;
+
+  private static final int RULES_MAX = 20;
+  private static final int RULE_CHARACTERS_MAX = 255;
 
   private static final Set<String> COLD_CLASSES = Set.of("GLACIER", "DEEP_ARCHIVE");
   private static final int NOT_IMPLEMENTED = 501;
@@ -81,6 +81,7 @@ final class S3Store implements ObjectStore {
   private final S3Errors errors;
   private final String bucket;
   private final String prefix;
+  private final Time time;
 
   /**
    * Whether the store can list versions; empty until the first listing. A store that cannot, such
@@ -88,23 +89,23 @@ final class S3Store implements ObjectStore {
    */
   private volatile Optional<Boolean> hasVersions = Optional.empty();
 
-  S3Store(BucketAddress address, BucketCredentials credentials) {
+  S3Store(BucketAddress address, BucketCredentials credentials, Time time) {
     this.bucket = address.bucket();
     this.prefix = address.prefix();
     this.errors = new S3Errors(address, credentials);
-    var http =
-        UrlConnectionHttpClient.builder().connectionTimeout(CONNECT_MAX).socketTimeout(SILENCE_MAX);
-    address
-        .authority()
-        .map(S3Store::trusting)
-        .ifPresent(trust -> http.tlsTrustManagersProvider(() -> trust));
+    this.time = time;
     S3ClientBuilder builder =
         S3Client.builder()
-            .httpClientBuilder(http)
+            .httpClient(
+                UrlConnectionHttpClient.create(
+                    new S3Connections(address.authority(), System.getenv())))
             .region(address.region().map(Region::of).orElse(Region.US_EAST_1))
             .credentialsProvider(StaticCredentialsProvider.create(keys(credentials)))
             // The settings must mean the same on every host, whatever is in ~/.aws.
-            .overrideConfiguration(all -> all.defaultProfileFile(ProfileFile.aggregator().build()))
+            .overrideConfiguration(all ->
+                all.defaultProfileFile(ProfileFile.aggregator().build())
+                    .apiCallAttemptTimeout(REQUEST_TIMEOUT)
+                    .addExecutionInterceptor(new ResponseLimit()))
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
             .addPlugin(LegacyMd5Plugin.create())
@@ -123,32 +124,16 @@ final class S3Store implements ObjectStore {
         .orElseGet(() -> AwsBasicCredentials.create(given.accessKey(), given.secretKey()));
   }
 
-  private static TrustManager[] trusting(String pem) {
-    try {
-      KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
-      trusted.load(null, null);
-      var text = new ByteArrayInputStream(pem.getBytes(StandardCharsets.US_ASCII));
-      for (Certificate one : CertificateFactory.getInstance("X.509").generateCertificates(text))
-        trusted.setCertificateEntry("authority-" + trusted.size(), one);
-      var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      factory.init(trusted);
-      return factory.getTrustManagers();
-    } catch (GeneralSecurityException | IOException e) {
-      throw new IllegalArgumentException("the endpoint's authority is not a PEM certificate", e);
-    }
-  }
-
   @Override
   public ObjectRef put(String name, ByteBuffer content, Optional<Instant> lockedUntil)
       throws IOException {
     int bytes = content.remaining();
-    Duration patience = SILENCE_MAX.plusSeconds(bytes / BYTES_PER_SECOND_MIN);
     PutObjectRequest.Builder request =
         PutObjectRequest.builder()
             .bucket(bucket)
             .key(prefix + name)
             .contentMD5(md5(content))
-            .overrideConfiguration(one -> one.apiCallAttemptTimeout(patience));
+            .overrideConfiguration(one -> one.apiCallAttemptTimeout(transferTimeout(bytes)));
     lockedUntil.ifPresent(until ->
         request.objectLockMode(ObjectLockMode.COMPLIANCE).objectLockRetainUntilDate(until));
     var body =
@@ -173,9 +158,56 @@ final class S3Store implements ObjectStore {
     }
   }
 
+  private static Duration transferTimeout(long bytes) {
+    return S3Connections.READ_TIMEOUT.plusSeconds(bytes / BYTES_PER_SECOND_MIN);
+  }
+
+  private interface VersionRequest {
+    void send(ObjectRef version) throws IOException;
+  }
+
+  /**
+   * Sends a request for the given version, or else for the oldest. Returns the one that was used.
+   */
+  private ObjectRef onVersion(String verb, ObjectRef object, VersionRequest request)
+      throws IOException {
+    try {
+      ObjectRef wanted = hasVersions() ? object : new ObjectRef(object.name(), "", object.bytes());
+      try {
+        request.send(wanted);
+        return wanted;
+      } catch (S3Exception e) {
+        if (!hasVersions() || !S3Errors.isMissing(e)) throw e;
+        ObjectRef copy = oldestVersion(object).orElseThrow(() -> e);
+        request.send(copy);
+        return copy;
+      }
+    } catch (BucketException e) {
+      throw e;
+    } catch (SdkException | IOException | UncheckedIOException e) {
+      throw errors.of(verb, object, e);
+    }
+  }
+
+  private Optional<ObjectRef> oldestVersion(ObjectRef object) throws IOException {
+    AtomicReference<ObjectRef> oldest = new AtomicReference<>();
+    list(
+        object.name(),
+        entry -> {
+          if (entry.kind() != Kind.DELETE_MARKER && entry.object().name().equals(object.name()))
+            oldest.set(new ObjectRef(object.name(), entry.object().version(), object.bytes()));
+        });
+    return Optional.ofNullable(oldest.get());
+  }
+
   @Override
   public void get(ObjectRef object, ByteBuffer into) throws IOException {
+    onVersion("download", object, version -> download(version, into));
+  }
+
+  private void download(ObjectRef object, ByteBuffer into) throws IOException {
     String version = theirs(object);
+    long deadline = time.nanos() + transferTimeout(object.bytes()).toNanos();
     try (var body =
         client.getObject(one -> one.bucket(bucket).key(key(object)).versionId(version))) {
       Long bytes = body.response().contentLength();
@@ -187,69 +219,76 @@ final class S3Store implements ObjectStore {
       for (long left = object.bytes(); left > 0; ) {
         int count = body.read(chunk, 0, (int) Math.min(chunk.length, left));
         if (count < 0) throw new EOFException("the connection ended in the middle of the object");
+        if (time.nanos() - deadline > 0) throw new IOException("the download is too slow");
         into.put(chunk, 0, count);
         left -= count;
       }
-    } catch (BucketException e) {
-      throw e;
-    } catch (SdkException | IOException | UncheckedIOException e) {
-      throw errors.of("download", object, e);
     }
   }
 
   @Override
-  public void require(ObjectRef object) throws IOException {
-    String version = theirs(object);
-    try {
-      long bytes =
-          client
-              .headObject(one -> one.bucket(bucket).key(key(object)).versionId(version))
-              .contentLength();
-      if (bytes != object.bytes()) throw BucketException.ofOtherSize(object, bytes);
-    } catch (SdkException | UncheckedIOException e) {
-      throw errors.of("look up", object, e);
-    }
+  public ObjectRef locate(ObjectRef object) throws IOException {
+    return onVersion(
+        "look up",
+        object,
+        found -> {
+          String version = theirs(found);
+          Long bytes =
+              client
+                  .headObject(one -> one.bucket(bucket).key(key(found)).versionId(version))
+                  .contentLength();
+          if (bytes != null && bytes != object.bytes())
+            throw BucketException.ofOtherSize(object, bytes);
+        });
   }
 
   @Override
   public void list(String start, Visitor visitor) throws IOException {
     try {
-      if (!hasVersions()) {
-        for (S3Object one :
-            client
-                .listObjectsV2Paginator(all -> all.bucket(bucket).prefix(prefix + start))
-                .contents())
-          visitor.visit(
-              entry(
-                  one.key(),
-                  null,
-                  one.size(),
-                  kind(one.storageClassAsString()),
-                  one.lastModified()));
-        return;
-      }
-      for (ListObjectVersionsResponse page :
-          client.listObjectVersionsPaginator(all -> all.bucket(bucket).prefix(prefix + start))) {
-        boolean isSeaweed =
-            page.sdkHttpResponse()
-                .firstMatchingHeader("Server")
-                .filter(name -> name.startsWith("SeaweedFS"))
-                .isPresent();
-        for (ObjectVersion one : page.versions())
-          visitor.visit(
-              entry(
-                  one.key(),
-                  one.versionId(),
-                  one.size(),
-                  kind(one.storageClassAsString()),
-                  isSeaweed ? receivedBySeaweed(one) : one.lastModified()));
-        for (DeleteMarkerEntry one : page.deleteMarkers())
-          visitor.visit(
-              entry(one.key(), one.versionId(), 0, Kind.DELETE_MARKER, one.lastModified()));
-      }
-    } catch (SdkException e) {
+      if (hasVersions()) listVersions(prefix + start, visitor);
+      else listObjects(prefix + start, visitor);
+    } catch (SdkException | UncheckedIOException e) {
       throw errors.ofBucket("list the objects", e);
     }
+  }
+
+  private void listObjects(String start, Visitor visitor) throws IOException {
+    int pages = 0;
+    for (var page : client.listObjectsV2Paginator(all -> all.bucket(bucket).prefix(start))) {
+      requireWithinLimit(++pages);
+      for (S3Object one : page.contents())
+        visitor.visit(
+            entry(
+                one.key(), null, one.size(), kind(one.storageClassAsString()), one.lastModified()));
+    }
+  }
+
+  private void listVersions(String start, Visitor visitor) throws IOException {
+    int pages = 0;
+    for (var page : client.listObjectVersionsPaginator(all -> all.bucket(bucket).prefix(start))) {
+      requireWithinLimit(++pages);
+      boolean isSeaweed =
+          page.sdkHttpResponse()
+              .firstMatchingHeader("Server")
+              .filter(name -> name.startsWith("SeaweedFS"))
+              .isPresent();
+      for (ObjectVersion one : page.versions())
+        visitor.visit(
+            entry(
+                one.key(),
+                one.versionId(),
+                one.size(),
+                kind(one.storageClassAsString()),
+                isSeaweed ? receivedBySeaweed(one) : one.lastModified()));
+      for (DeleteMarkerEntry one : page.deleteMarkers())
+        visitor.visit(
+            entry(one.key(), one.versionId(), 0L, Kind.DELETE_MARKER, one.lastModified()));
+    }
+  }
+
+  private static void requireWithinLimit(int pages) throws BucketException {
+    if (pages > PAGES_MAX)
+      throw BucketException.invalidListing("it has more than %d pages".formatted(PAGES_MAX));
   }
 
   /**
@@ -258,14 +297,18 @@ final class S3Store implements ObjectStore {
    * nanoseconds since 1970, subtracted from the largest long.
    */
   private static Instant receivedBySeaweed(ObjectVersion version) {
-    if (version.versionId() == null || !SEAWEED_VERSION.matcher(version.versionId()).matches())
-      return version.lastModified();
+    if (version.versionId() == null
+        || version.lastModified() == null
+        || !SEAWEED_VERSION.matcher(version.versionId()).matches()) return version.lastModified();
     long nanos = Long.MAX_VALUE - HexFormat.fromHexDigitsToLong(version.versionId(), 0, 16);
     return Collections.min(
         List.of(Instant.EPOCH.plusNanos(nanos), version.lastModified().plusSeconds(1)));
   }
 
-  private Entry entry(String key, String version, long bytes, Kind kind, Instant received) {
+  private Entry entry(String key, String version, Long bytes, Kind kind, Instant received)
+      throws BucketException {
+    if (key == null || !key.startsWith(prefix) || bytes == null || bytes < 0 || received == null)
+      throw BucketException.invalidListing("an entry has no valid name, size or time");
     return new Entry(
         new ObjectRef(key.substring(prefix.length()), ours(version), bytes), kind, received);
   }
@@ -280,7 +323,7 @@ final class S3Store implements ObjectStore {
       client.listObjectVersions(
           all -> all.bucket(bucket).prefix(prefix + Bucket.MARKER).maxKeys(1));
       hasVersions = Optional.of(true);
-    } catch (SdkException e) {
+    } catch (SdkException | UncheckedIOException e) {
       if (!(e instanceof S3Exception refused) || refused.statusCode() != NOT_IMPLEMENTED)
         throw errors.ofBucket("list the objects", e);
       hasVersions = Optional.of(false);
@@ -294,7 +337,7 @@ final class S3Store implements ObjectStore {
     try {
       client.deleteObject(one -> one.bucket(bucket).key(key(object)).versionId(version));
       return true;
-    } catch (SdkException e) {
+    } catch (SdkException | UncheckedIOException e) {
       if (S3Errors.isDenied(e)) return false;
       BucketException failure = errors.of("delete", object, e);
       if (failure.isDamage()) return true;
@@ -304,18 +347,23 @@ final class S3Store implements ObjectStore {
 
   @Override
   public void lock(ObjectRef object, Instant until) throws IOException {
-    String version = theirs(object);
-    try {
-      client.putObjectRetention(one ->
-          one.bucket(bucket)
-              .key(key(object))
-              .versionId(version)
-              .retention(
-                  lock -> lock.mode(ObjectLockRetentionMode.COMPLIANCE).retainUntilDate(until)));
-    } catch (SdkException e) {
-      // The store refuses to shorten a lock with the same error as a missing permission.
-      if (!S3Errors.isDenied(e) || !isLocked(object, until)) throw errors.of("lock", object, e);
-    }
+    onVersion(
+        "lock",
+        object,
+        found -> {
+          String version = theirs(found);
+          try {
+            client.putObjectRetention(one ->
+                one.bucket(bucket)
+                    .key(key(found))
+                    .versionId(version)
+                    .retention(lock ->
+                        lock.mode(ObjectLockRetentionMode.COMPLIANCE).retainUntilDate(until)));
+          } catch (SdkException e) {
+            // The store refuses to shorten a lock with the same error as a missing permission.
+            if (!S3Errors.isDenied(e) || !isLocked(found, until)) throw e;
+          }
+        });
   }
 
   private boolean isLocked(ObjectRef object, Instant until) throws BucketException {
@@ -340,7 +388,7 @@ final class S3Store implements ObjectStore {
           .sdkHttpResponse()
           .firstMatchingHeader("Date")
           .map(date -> DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
-    } catch (SdkException e) {
+    } catch (SdkException | UncheckedIOException | DateTimeParseException e) {
       throw errors.ofBucket("read the store's clock", e);
     }
   }
@@ -351,12 +399,14 @@ final class S3Store implements ObjectStore {
       return Optional.of(
           client.getBucketLifecycleConfiguration(one -> one.bucket(bucket)).rules().stream()
               .filter(this::isHarmful)
+              .limit(RULES_MAX)
               .map(rule -> Objects.requireNonNullElse(rule.id(), "(no name)"))
+              .map(id -> id.substring(0, Math.min(id.length(), RULE_CHARACTERS_MAX)))
               .toList());
     } catch (S3Exception e) {
       boolean hasNone = e.statusCode() == 404 || e.statusCode() == NOT_IMPLEMENTED;
       return hasNone ? Optional.of(List.of()) : Optional.empty();
-    } catch (SdkException e) {
+    } catch (SdkException | UncheckedIOException e) {
       throw errors.ofBucket("read the lifecycle rules", e);
     }
   }

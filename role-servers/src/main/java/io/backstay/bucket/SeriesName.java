@@ -1,5 +1,7 @@
 package io.backstay.bucket;
 
+import java.util.Objects;
+
 /**
  * Names a series: the points of one volume that one archive uploaded in one history of the group. A
  * series begins with a full image and depends on no other, and only its archive deletes from it
@@ -9,6 +11,11 @@ package io.backstay.bucket;
  * @param id 16 hexadecimal digits
  */
 public record SeriesName(String volume, String id) {
+  public SeriesName {
+    Objects.requireNonNull(volume, "volume");
+    Objects.requireNonNull(id, "id");
+  }
+
   /** The prefix of all records in the series. */
   public String records() {
     return "%s%s/%s/".formatted(Bucket.RECORDS, volume, id);

@@ -11,6 +11,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.Directory;
 import io.backstay.seam.Guard;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.CommandRights;
@@ -33,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,6 +79,7 @@ public final class CatalogNode implements RoleService {
 
   private volatile Mode mode = new Mode.Empty();
   private volatile long ledNanos;
+  private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean stopped;
 
   /** Used only under {@link #switching}. */
@@ -134,29 +137,8 @@ public final class CatalogNode implements RoleService {
     repeat("watch Temporal", WATCH_EVERY, () -> watch(temporal));
   }
 
-  private interface Task {
-    void run() throws IOException, RefusedException, InterruptedException;
-  }
-
-  private void repeat(String what, Duration every, Task task) {
-    time.fork(
-        what,
-        () -> {
-          String logged = "";
-          while (!stopped) {
-            try {
-              time.sleep(every);
-              task.run();
-              logged = "";
-            } catch (InterruptedException e) {
-              return;
-            } catch (IOException | RefusedException | RuntimeException e) {
-              if (!stopped && !e.toString().equals(logged))
-                LOG.warn("could not {}; retrying", what, e);
-              logged = e.toString();
-            }
-          }
-        });
+  private void repeat(String name, Duration interval, PeriodicTask.Body body) {
+    tasks.add(new PeriodicTask(time, name, interval, body).start());
   }
 
   // ---- switching the store
@@ -582,6 +564,7 @@ public final class CatalogNode implements RoleService {
   @Override
   public void stop() {
     stopped = true;
+    tasks.forEach(PeriodicTask::stop);
     try (var _ = switching.hold()) {
       service.stop();
     }

@@ -42,7 +42,8 @@ final class PassRules {
     Optional<Pass> known = state.passes().find(id.get());
     if (known.isPresent()) return revoke(state, known.get(), now);
     // An unused link is not recorded, so assume the latest possible times.
-    Instant issued = now.plus(Pass.LINK_VALID_FOR);
+    // A name must stay usable for new passes, though.
+    Instant issued = Pass.isId(id.get()) ? now.plus(Pass.LINK_VALID_FOR) : now;
     Instant end = issued.plus(Pass.Right.SEE.longest(Pass.Use.SCRIPT));
     return done(
         state, new CatalogChange.PassRevoked(new Revocations.Revoked(id.get(), issued, end), now));

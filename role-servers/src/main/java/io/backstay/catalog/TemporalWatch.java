@@ -10,6 +10,7 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -65,14 +66,22 @@ final class TemporalWatch {
             : workers.values().stream()
                 .anyMatch(
                     facts -> !facts.isCutOff() && facts.generation().orElse(0L) == generation);
-    if (serves && isFit(active.node())) dueNanos = time.nanos() + OUTAGE_MAX.toNanos();
+    Set<String> fullHosts = new HashSet<>();
+    workers.forEach((worker, facts) -> {
+      if (facts.isDiskFull()) fullHosts.add(worker.node());
+    });
+    // On a full disk, Temporal still answers, but cannot start or continue any run.
+    boolean isFull =
+        active.external().isEmpty()
+            && group.activeNode().filter(node -> fullHosts.contains(node.node())).isPresent();
+    if (serves && !isFull && isFit(active.node())) dueNanos = time.nanos() + OUTAGE_MAX.toNanos();
     if (time.nanos() - dueNanos < 0) return Optional.empty();
 
     // A move helps only if the new host has a worker. Taking the nodes in turn gets past a host on
     // which Temporal cannot start.
     return group.nodes().stream()
         .filter(node -> !node.name().equals(active.node()) && candidates.contains(node.name()))
-        .filter(node -> isFit(node.name()))
+        .filter(node -> isFit(node.name()) && !fullHosts.contains(node.node()))
         .filter(
             node -> workers.keySet().stream().anyMatch(worker -> worker.node().equals(node.node())))
         .map(ServerRecord::name)

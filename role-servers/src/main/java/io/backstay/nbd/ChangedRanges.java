@@ -3,13 +3,11 @@ package io.backstay.nbd;
 import io.backstay.nbd.NbdReader.Extent;
 import io.backstay.seam.FrozenDisk;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.util.BitSet;
 
 /** The 1 MiB ranges that a QEMU dirty bitmap marks as changed, read over NBD. */
 public final class ChangedRanges implements FrozenDisk.Changes {
   private static final int RANGE_BYTES = 1 << 20;
-  private static final long STATUS_BYTES_MAX = 1 << 30;
   private static final int DIRTY = 1;
 
   private final long sizeBytes;
@@ -22,15 +20,15 @@ public final class ChangedRanges implements FrozenDisk.Changes {
 
   /**
    * @param export the export that offers the bitmap
+   * @param granularityBytes that of the bitmap, at most 64 KiB
    */
-  public static ChangedRanges read(SocketAddress address, String export, String bitmap)
-      throws IOException {
-    try (NbdReader reader = NbdReader.connect(address, export, "qemu:dirty-bitmap:" + bitmap)) {
+  public static ChangedRanges read(
+      NbdEndpoint server, String export, String bitmap, int granularityBytes) throws IOException {
+    try (NbdReader reader = NbdReader.connect(server, export, "qemu:dirty-bitmap:" + bitmap)) {
       if (!reader.hasContext()) throw new IOException("%s has no %s".formatted(export, bitmap));
       ChangedRanges ranges = new ChangedRanges(reader.sizeBytes());
       for (long at = 0; at < ranges.sizeBytes; ) {
-        for (Extent extent :
-            reader.extents(at, Math.min(ranges.sizeBytes - at, STATUS_BYTES_MAX))) {
+        for (Extent extent : reader.extents(at, granularityBytes)) {
           ranges.add(extent);
           at = extent.end();
         }

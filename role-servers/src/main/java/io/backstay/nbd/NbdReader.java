@@ -1,14 +1,24 @@
 package io.backstay.nbd;
 
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Reads an export's data and its status in one metadata context, one request at a time. */
+/**
+ * Reads an export's data and its status in one metadata context, one request at a time.
+ *
+ * <p><b>Every reply fits into the socket's buffer</b> (rule V5). When a backup job ends, QEMU stops
+ * its guest until all replies are sent, so a larger one would hang the guest if this process were
+ * frozen.
+ */
 final class NbdReader implements AutoCloseable {
+  /** Linux's default buffer for a Unix socket is 208 KiB, which includes its own overhead. */
+  private static final int REPLY_BYTES_MAX = 128 << 10;
+
+  /** The size of one extent in a reply. */
+  private static final int EXTENT_BYTES = 2 * Integer.BYTES;
 
   /** Maximum number of extents in the reply to one status request. Servers send far fewer. */
   private static final int EXTENTS_MAX = 1 << 20;
@@ -31,24 +41,22 @@ final class NbdReader implements AutoCloseable {
     this.sizeBytes = sizeBytes;
   }
 
-  static NbdReader connect(SocketAddress address, String export, String context)
+  static NbdReader connect(NbdEndpoint server, String export, String context) throws IOException {
+    return server.connect(socket -> negotiate(new NbdSocket(socket), export, context));
+  }
+
+  private static NbdReader negotiate(NbdSocket socket, String export, String context)
       throws IOException {
-    NbdSocket socket = NbdSocket.connect(address);
-    try {
-      socket.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
-      socket.send(NbdSocket.option(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]));
-      if (reply(socket) != NbdProtocol.REP_ACK) throw new IOException("no structured replies");
-      socket.send(NbdSocket.option(NbdProtocol.OPT_SET_META_CONTEXT, query(export, context)));
-      int answer = reply(socket);
-      boolean hasContext = answer == NbdProtocol.REP_META_CONTEXT;
-      if (hasContext) answer = reply(socket);
-      if (answer != NbdProtocol.REP_ACK)
-        throw new IOException("there is no export '%s'".formatted(export));
-      return new NbdReader(socket, hasContext, NegotiatedExport.open(socket, export).sizeBytes());
-    } catch (IOException e) {
-      socket.close();
-      throw e;
-    }
+    socket.greet(NbdProtocol.FIXED_NEWSTYLE | NbdProtocol.NO_ZEROES);
+    socket.send(NbdSocket.option(NbdProtocol.OPT_STRUCTURED_REPLY, new byte[0]));
+    if (reply(socket) != NbdProtocol.REP_ACK) throw new IOException("no structured replies");
+    socket.send(NbdSocket.option(NbdProtocol.OPT_SET_META_CONTEXT, query(export, context)));
+    int answer = reply(socket);
+    boolean hasContext = answer == NbdProtocol.REP_META_CONTEXT;
+    if (hasContext) answer = reply(socket);
+    if (answer != NbdProtocol.REP_ACK)
+      throw new IOException("there is no export '%s'".formatted(export));
+    return new NbdReader(socket, hasContext, NegotiatedExport.open(socket, export).sizeBytes());
   }
 
   private static int reply(NbdSocket socket) throws IOException {
@@ -72,7 +80,7 @@ final class NbdReader implements AutoCloseable {
   }
 
   private static int limited(int bytes) throws IOException {
-    if (bytes < 0 || bytes > EXTENTS_MAX * 2 * Integer.BYTES)
+    if (bytes < 0 || bytes > EXTENTS_MAX * EXTENT_BYTES)
       throw new IOException(
           "the NBD server announced an invalid length of %d bytes".formatted(bytes));
     return bytes;
@@ -89,9 +97,13 @@ final class NbdReader implements AutoCloseable {
 
   /** Fills the buffer from its position to its limit. */
   void read(long offset, ByteBuffer into) throws IOException {
+    for (long at = offset; into.hasRemaining(); at += REPLY_BYTES_MAX)
+      read(at, into, Math.min(into.remaining(), REPLY_BYTES_MAX));
+  }
+
+  private void read(long offset, ByteBuffer into, int length) throws IOException {
     int start = into.position();
-    int length = into.remaining();
-    request(NbdProtocol.READ, offset, length);
+    request(NbdProtocol.READ, 0, offset, length);
     for (boolean more = true; more; ) {
       Chunk chunk = chunk();
       more = !chunk.isLast();
@@ -108,16 +120,31 @@ final class NbdReader implements AutoCloseable {
     into.position(start + length);
   }
 
-  /** The extents starting at {@code offset}: at least one, but possibly not all. */
-  List<Extent> extents(long offset, long lengthBytes) throws IOException {
-    request(NbdProtocol.BLOCK_STATUS, offset, lengthBytes);
+  /** The extent that starts at {@code offset}, or its first part. */
+  Extent extent(long offset, long lengthBytes) throws IOException {
+    request(NbdProtocol.BLOCK_STATUS, NbdProtocol.FLAG_REQ_ONE, offset, lengthBytes);
+    return receiveExtents(offset).getFirst();
+  }
+
+  /**
+   * The extents starting at {@code offset}: at least one, but possibly not all.
+   *
+   * @param granularityBytes the smallest possible extent, which determines the largest reply
+   */
+  List<Extent> extents(long offset, int granularityBytes) throws IOException {
+    long lengthMax = (long) granularityBytes * (REPLY_BYTES_MAX / EXTENT_BYTES);
+    request(NbdProtocol.BLOCK_STATUS, 0, offset, Math.min(sizeBytes - offset, lengthMax));
+    return receiveExtents(offset);
+  }
+
+  private List<Extent> receiveExtents(long offset) throws IOException {
     List<Extent> extents = new ArrayList<>();
     for (boolean more = true; more; ) {
       Chunk chunk = chunk();
       more = !chunk.isLast();
       if (chunk.type() != NbdProtocol.CHUNK_BLOCK_STATUS) continue;
       ByteBuffer status = socket.receive(limited(chunk.bytes())).position(Integer.BYTES);
-      for (long at = offset; status.remaining() >= 2 * Integer.BYTES; ) {
+      for (long at = offset; status.remaining() >= EXTENT_BYTES; ) {
         extents.add(new Extent(at, Integer.toUnsignedLong(status.getInt()), status.getInt()));
         at = extents.getLast().end();
       }
@@ -127,10 +154,15 @@ final class NbdReader implements AutoCloseable {
     return extents;
   }
 
-  private void request(int command, long offset, long length) throws IOException {
+  private void request(int command, int flags, long offset, long length) throws IOException {
     socket.send(
         NbdSocket.putRequest(
-            ByteBuffer.allocate(NbdProtocol.REQUEST_BYTES), command, 0, ++cookie, offset, length));
+            ByteBuffer.allocate(NbdProtocol.REQUEST_BYTES),
+            command,
+            flags,
+            ++cookie,
+            offset,
+            length));
   }
 
   private record Chunk(boolean isLast, int type, int bytes) {}

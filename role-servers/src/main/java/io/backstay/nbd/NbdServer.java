@@ -5,7 +5,7 @@ import io.backstay.net.DisconnectReason;
 import io.backstay.net.HostPort;
 import io.backstay.net.Newcomers;
 import io.backstay.net.TlsContexts;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -79,7 +79,7 @@ public final class NbdServer implements AutoCloseable {
   private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
   private final Newcomers<Negotiation> negotiations;
   private final Set<NbdListener> listeners = ConcurrentHashMap.newKeySet();
-  private final Gate closed;
+  private final PeriodicTask watcher;
 
   /** Without certificates, so only for Unix sockets and tests: any user can connect on loopback. */
   public NbdServer(Time time, NbdLimits limits, MeterRegistry registry) {
@@ -143,8 +143,8 @@ public final class NbdServer implements AutoCloseable {
       loops.add(
           new Loop((EventLoop) events, new ReadMemory(allocator), new ReplyMemory(allocator)));
     }
-    this.closed = time.gate();
-    time.fork("nbd-watch", this::watch);
+    this.watcher =
+        new PeriodicTask(time, "check the NBD clients", WATCH_EVERY, this::watch).start();
   }
 
   // ---- exports
@@ -364,17 +364,9 @@ public final class NbdServer implements AutoCloseable {
   // ---- timeouts
 
   private void watch() {
-    try {
-      while (!closed.await(WATCH_EVERY)) {
-        negotiations.all().forEach(Negotiation::watch);
-        sockets.forEach(this::closeIfRemoved);
-        for (ServedExport served : exports.all()) {
-          served.loop().events().execute(served::watch);
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    negotiations.all().forEach(Negotiation::watch);
+    sockets.forEach(this::closeIfRemoved);
+    for (ServedExport served : exports.all()) served.loop().events().execute(served::watch);
   }
 
   /** Disconnects an operator who was removed but still has a valid certificate (rule N4). */
@@ -390,7 +382,7 @@ public final class NbdServer implements AutoCloseable {
   /** Stops accepting clients, answers the outstanding requests, and closes all connections. */
   @Override
   public void close() {
-    closed.open();
+    watcher.stop();
     for (NbdListener listener : listeners) listener.close();
     for (ServedExport served : exports.all()) remove(served.export().name());
     for (Channel socket : sockets) socket.close().awaitUninterruptibly();

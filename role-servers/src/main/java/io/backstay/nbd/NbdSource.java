@@ -4,9 +4,7 @@ import io.backstay.nbd.NbdReader.Extent;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.Guard;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
@@ -17,16 +15,16 @@ public final class NbdSource implements BlockDevice {
   /** Must fit into the protocol's 32-bit length field. */
   private static final long STATUS_BYTES_MAX = 1 << 30;
 
-  private final SocketAddress address;
+  private final NbdEndpoint server;
   private final String export;
   private final long sizeBytes;
   private final ConcurrentLinkedQueue<NbdReader> idle = new ConcurrentLinkedQueue<>();
   private final Guard lock = new Guard();
-  private List<Extent> known = List.of();
+  private Extent known = new Extent(0, 0, 0);
   private volatile boolean closed;
 
-  private NbdSource(SocketAddress address, String export, NbdReader first) {
-    this.address = address;
+  private NbdSource(NbdEndpoint server, String export, NbdReader first) {
+    this.server = server;
     this.export = export;
     this.sizeBytes = first.sizeBytes();
     idle.add(first);
@@ -35,12 +33,12 @@ public final class NbdSource implements BlockDevice {
   /**
    * @throws IOException on a connection error, or if there is no such export
    */
-  public static NbdSource connect(SocketAddress address, String export) throws IOException {
-    return new NbdSource(address, export, reader(address, export));
+  public static NbdSource connect(NbdEndpoint server, String export) throws IOException {
+    return new NbdSource(server, export, reader(server, export));
   }
 
-  private static NbdReader reader(SocketAddress address, String export) throws IOException {
-    return NbdReader.connect(address, export, NbdProtocol.BASE_ALLOCATION);
+  private static NbdReader reader(NbdEndpoint server, String export) throws IOException {
+    return NbdReader.connect(server, export, NbdProtocol.BASE_ALLOCATION);
   }
 
   private interface Request<T> {
@@ -51,7 +49,7 @@ public final class NbdSource implements BlockDevice {
   private <T> T ask(Request<T> request) throws IOException {
     if (closed) throw new IOException(this + " is closed");
     NbdReader free = idle.poll();
-    NbdReader reader = free == null ? reader(address, export) : free;
+    NbdReader reader = free == null ? reader(server, export) : free;
     T answer;
     try {
       answer = request.ask(reader);
@@ -96,13 +94,13 @@ public final class NbdSource implements BlockDevice {
   }
 
   private Extent extent(long at) throws IOException {
-    for (Extent one : known) if (one.offset() <= at && at < one.end()) return one;
-    known =
-        ask(reader ->
-            reader.hasContext()
-                ? reader.extents(at, Math.min(sizeBytes - at, STATUS_BYTES_MAX))
-                : List.of(new Extent(at, sizeBytes - at, 0)));
-    return known.getFirst();
+    if (at < known.offset() || at >= known.end())
+      known =
+          ask(reader ->
+              reader.hasContext()
+                  ? reader.extent(at, Math.min(sizeBytes - at, STATUS_BYTES_MAX))
+                  : new Extent(at, sizeBytes - at, 0));
+    return known;
   }
 
   @Override
@@ -130,6 +128,6 @@ public final class NbdSource implements BlockDevice {
 
   @Override
   public String toString() {
-    return "export %s at %s".formatted(export, address);
+    return "export %s at %s".formatted(export, server);
   }
 }

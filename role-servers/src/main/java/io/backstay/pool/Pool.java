@@ -9,6 +9,7 @@ import io.backstay.seam.Directory;
 import io.backstay.seam.ErasureCode;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Mounts;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.PoolFacts;
 import java.io.Closeable;
@@ -64,7 +65,7 @@ public final class Pool implements Closeable {
   private final MountPoints points;
   private final Optional<Long> id;
   private final DiskChanges changes;
-  private final List<Thread> threads = new CopyOnWriteArrayList<>();
+  private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private final CountDownLatch decided = new CountDownLatch(1);
 
   /** By the name of the chore. An entry stays until an attempt succeeds. */
@@ -127,38 +128,23 @@ public final class Pool implements Closeable {
   /** A single failure is not reported: it is normal while a disk leaves. */
   private record Failure(String text, boolean isRepeated) {}
 
-  private interface Chore {
-    void run() throws IOException, InterruptedException;
+  private void repeat(String name, PeriodicTask.Body body) {
+    tasks.add(
+        new PeriodicTask(time, name, LOOK_EVERY, () -> attempt(name, body))
+            .retryingAfter(RETRY_AFTER)
+            .longRunning()
+            .startNow());
   }
 
-  private void repeat(String name, Chore chore) {
-    threads.add(
-        time.fork(
-            name,
-            () -> {
-              try {
-                while (!closed && open.flatMap(pool -> pool.disks().halted()).isEmpty())
-                  time.sleep(attempt(name, chore));
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              }
-            }));
-  }
-
-  /** Returns how long to wait before the next attempt. */
-  private Duration attempt(String name, Chore chore) throws InterruptedException {
+  private void attempt(String name, PeriodicTask.Body body) throws Exception {
+    if (closed || open.flatMap(pool -> pool.disks().halted()).isPresent()) return;
     try {
-      chore.run();
+      body.run();
       failures.remove(name);
-      return LOOK_EVERY;
-    } catch (IOException e) {
-      if (!closed) LOG.warn("the pool could not {}: {}", name, e.getMessage());
-      noteFailure(name, e.getMessage());
-    } catch (RuntimeException e) {
-      LOG.error("the pool could not {}", name, e);
-      noteFailure(name, e.toString());
+    } catch (IOException | RuntimeException e) {
+      noteFailure(name, e instanceof IOException ? e.getMessage() : e.toString());
+      throw e;
     }
-    return RETRY_AFTER;
   }
 
   private void noteFailure(String name, String reason) {
@@ -448,7 +434,7 @@ public final class Pool implements Closeable {
   @Override
   public void close() throws IOException {
     closed = true;
-    threads.forEach(Thread::interrupt);
+    tasks.forEach(PeriodicTask::cancel);
     try (var _ = membership.hold()) {
       if (open.isPresent() && open.get().disks().halted().isEmpty()) open.get().tree().collect();
     } finally {

@@ -171,6 +171,7 @@ public record CommandRights(Servers servers, Function<String, Optional<Protectio
           Command.AcceptLoss _,
           Command.KeepSnapshot _,
           Command.UndeletePoint _,
+          BucketCommand.IdentifyBucket _,
           BucketCommand.ProbeBucket _,
           BucketCommand.UseBuckets _,
           PoolCommand.InitDisk _,

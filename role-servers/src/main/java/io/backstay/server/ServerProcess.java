@@ -14,6 +14,8 @@ import io.backstay.net.PageServer;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Directory;
+import io.backstay.seam.PeriodicTask;
+import io.backstay.seam.TaskFailure;
 import io.backstay.seam.Time;
 import io.backstay.space.DiskUse;
 import io.backstay.wire.CatalogFacts;
@@ -44,8 +46,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -123,6 +125,7 @@ public final class ServerProcess implements AutoCloseable {
   private final Optional<PageServer> health;
   private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.STARTING);
   private final CountDownLatch stopped = new CountDownLatch(1);
+  private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile Optional<Conversations> conversations = Optional.empty();
   private volatile Optional<RoleService> service = Optional.empty();
 
@@ -177,6 +180,9 @@ public final class ServerProcess implements AutoCloseable {
             time);
     Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersTaken)
         .description("receive buffers that are still in use")
+        .register(metrics.registry());
+    Gauge.builder("backstay.tasks.failing", () -> failingTasks().size())
+        .description("background tasks that keep failing or hang, and recently crashed threads")
         .register(metrics.registry());
     this.health =
         config.metricsListen().isEmpty()
@@ -325,8 +331,11 @@ public final class ServerProcess implements AutoCloseable {
     conversations = Optional.of(taking);
     taking.start();
     ready();
-    time.fork("follow the catalog", () -> followCatalog(taking));
-    time.fork("signs of life", this::live);
+    tasks.add(
+        new PeriodicTask(time, "follow the catalog", this::followEvery, () -> followCatalog(taking))
+            .start());
+    tasks.add(
+        new PeriodicTask(time, "send a heartbeat", SignsOfLife.EVERY, this::heartbeat).start());
     LOG.info(
         "{} {} of group {} is listening on {}",
         config.role().word(),
@@ -341,22 +350,14 @@ public final class ServerProcess implements AutoCloseable {
    * and detects a rollback to an older copy (rule K11). Disconnects servers that were removed from
    * the catalog (rule N4).
    */
-  private void followCatalog(Conversations taking) {
-
+  private void followCatalog(Conversations taking) throws IOException, InterruptedException {
     try {
-      while (!stopped.await(followEvery().toSeconds(), TimeUnit.SECONDS)
-          && phase.get() == Phase.SERVING) {
-        try {
-          if (keepsCopy()) servers.catalog();
-        } catch (UnreachableException e) {
-          LOG.debug("the catalog cannot be reached: {}", e.getMessage());
-        }
-        taking.closeStrangers();
-        if (config.role() == Role.CATALOG) tellTemporal();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      if (keepsCopy()) servers.catalog();
+    } catch (UnreachableException e) {
+      LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
+    taking.closeStrangers();
+    if (config.role() == Role.CATALOG) tellTemporal();
   }
 
   private Duration followEvery() {
@@ -398,22 +399,12 @@ public final class ServerProcess implements AutoCloseable {
     }
   }
 
-  private void live() {
+  private void heartbeat() throws IOException, InterruptedException {
     try {
-      while (true) {
-        time.sleep(SignsOfLife.EVERY);
-        if (phase.get() != Phase.SERVING) return;
-        try {
-          showLife();
-        } catch (IOException e) {
-          LOG.warn("could not send a heartbeat: {}", e.getMessage());
-        }
-      }
+      showLife();
     } catch (RefusedException e) {
       LOG.error("{} stops: {}", config.name(), e.refusal());
       stopFor(Optional.of(e));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 
@@ -437,25 +428,21 @@ public final class ServerProcess implements AutoCloseable {
     return membership().servers();
   }
 
-  private void tellTemporal() {
+  private void tellTemporal() throws IOException {
     Membership group = membership();
     Members members = new Members(group.servers(), operators);
     if (!members.isComplete()) return;
     // The Temporal server of a removed node has an operator's certificate.
     Stream<String> retired =
         group.list().stream().flatMap(list -> list.retiredKeys().stream()).map("!"::concat);
-    try {
-      publish(
-          TEMPORAL_MEMBERS,
-          Stream.of(members.workers(), operators.removed().stream(), retired)
-              .flatMap(lines -> lines)
-              .sorted()
-              .collect(Collectors.joining("\n")));
-      if (group.active().isPresent())
-        publish(ACTIVE_HOST, Cbor.json().writeValueAsString(group.active().get()));
-    } catch (IOException e) {
-      LOG.warn("could not update the files for Temporal: {}", e.getMessage());
-    }
+    publish(
+        TEMPORAL_MEMBERS,
+        Stream.of(members.workers(), operators.removed().stream(), retired)
+            .flatMap(lines -> lines)
+            .sorted()
+            .collect(Collectors.joining("\n")));
+    if (group.active().isPresent())
+      publish(ACTIVE_HOST, Cbor.json().writeValueAsString(group.active().get()));
   }
 
   private void publish(String file, String content) throws IOException {
@@ -485,8 +472,13 @@ public final class ServerProcess implements AutoCloseable {
         new Stability(
             crashes.get(),
             service.stream().flatMap(role -> role.delayed().stream()).limit(DELAYED_MAX).toList(),
+            failingTasks(),
             Runtime.getRuntime().maxMemory()),
         service.flatMap(RoleService::pool).map(pool -> pool.withOwnDisk(ownDisk.facts())));
+  }
+
+  private List<TaskFailure> failingTasks() {
+    return time.monitor().map(monitor -> monitor.failures(time.now())).orElse(List.of());
   }
 
   private Optional<Directory> poolRoot() {
@@ -646,6 +638,7 @@ public final class ServerProcess implements AutoCloseable {
     Phase before = phase.getAndUpdate(now -> now == Phase.STOPPED ? now : Phase.STOPPING);
     if (before == Phase.STOPPING || before == Phase.STOPPED) return;
     LOG.info("{} stops", config.name());
+    tasks.forEach(PeriodicTask::stop);
     conversations.ifPresent(Conversations::stopListening);
     service.ifPresent(this::stop);
     conversations.ifPresent(Conversations::close);

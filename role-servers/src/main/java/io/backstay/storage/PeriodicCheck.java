@@ -1,13 +1,12 @@
 package io.backstay.storage;
 
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.server.RoleParts;
 import io.backstay.volume.VolumeStore;
 import io.backstay.wire.CatalogView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,37 +22,29 @@ final class PeriodicCheck {
   private final VolumeStore<StorageVolume> store;
   private final LoggedVolumes logged;
   private final ClearedFiles deleted;
-  private final Gate ended;
-  private Optional<Thread> thread = Optional.empty();
+  private final PeriodicTask task;
 
   PeriodicCheck(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVolumes logged) {
     this.parts = parts;
     this.store = store;
     this.logged = logged;
     this.deleted = new ClearedFiles(parts, store);
-    this.ended = parts.time().gate();
+    this.task = new PeriodicTask(parts.time(), "check the volumes", EVERY, this::check);
   }
 
   void begin() {
-    thread = Optional.of(parts.time().fork("heal volumes", this::untilEnded));
+    task.start();
   }
 
   void end() throws InterruptedException {
-    ended.open();
-    if (thread.isPresent()) thread.get().join();
+    task.stopAndWait();
   }
 
-  private void untilEnded() {
-    try {
-      while (!ended.await(EVERY)) {
-        deleted.deleteInTime(); // do this first, because a volume may be waiting for the space
-        for (StorageVolume volume : store.all())
-          if (volume.state().isServed()) logged.heal(volume.volume());
-        learnRecords();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  private void check() throws InterruptedException {
+    deleted.deleteInTime(); // do this first, because a volume may be waiting for the space
+    for (StorageVolume volume : store.all())
+      if (volume.state().isServed()) logged.heal(volume.volume());
+    learnRecords();
   }
 
   private void learnRecords() throws InterruptedException {

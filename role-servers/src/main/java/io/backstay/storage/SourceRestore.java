@@ -30,6 +30,8 @@ import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
@@ -113,7 +115,21 @@ record SourceRestore(RoleParts parts, VolumeStore<StorageVolume> store, LoggedVo
     logged.paths().take(record);
     if (isLogged) logged.abandon(name);
     SourceDevice device = new SourceDevice(parts, store, logged);
-    device.make(record);
+    try {
+      device.make(record);
+    } catch (NoSuchFileException e) {
+      // The directory is not created, because it may be the mount point of a missing disk.
+      String directory = Path.of(record.device()).getParent().toString();
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.NOT_FOUND,
+                  "the directory %s does not exist on %s"
+                      .formatted(directory, parts.config().node()))
+              .attempted(attempted(name))
+              .next("mount its disk or create the directory, then repeat the command"));
+    } catch (IOException e) {
+      throw PathRefusal.unlessPassing(e, attempted(name));
+    }
     if (isLogged) {
       Optional<Long> former =
           new FinalPoint(parts, logged)

@@ -6,11 +6,13 @@ import io.backstay.model.PathPermission;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.model.Work;
 import io.backstay.model.Work.Overwrite;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.DeviceFacts;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Devices.Caching;
+import io.backstay.seam.InUseException;
 import io.backstay.server.PathRefusal;
 import io.backstay.server.PathUse;
 import io.backstay.server.PermittedPaths;
@@ -25,6 +27,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +53,8 @@ public final class Targets {
    */
   private static final int FREE_PERCENT = 10;
 
+  private static final Duration TEMPORARY_FOR = Duration.ofDays(7);
+
   private final RoleParts parts;
   private final Devices devices;
   private final List<String> roots;
@@ -69,6 +74,35 @@ public final class Targets {
   /** See {@link TargetRecords#forgetOld}. */
   public void forgetOld() throws IOException {
     records.forgetOld();
+  }
+
+  /**
+   * Deletes the files that were restored through the console a week ago, because its users cannot
+   * delete them. A file stays if it was modified or replaced, or is in use.
+   */
+  public void deleteExpired() throws IOException {
+    for (TargetRecord record : records.all()) {
+      boolean isExpired =
+          record.progress() == Progress.COMPLETE
+              && record.way() == Way.NEW_FILE
+              && record.path().endsWith(Work.Restore.TEMPORARY_SUFFIX)
+              && PermittedPaths.isBelow(roots, record.path())
+              && record.changed().plus(TEMPORARY_FOR).isBefore(parts.time().now());
+      if (isExpired && devices.examine(record.path()).identity().equals(record.identity()))
+        deleteUnchanged(record);
+    }
+  }
+
+  private void deleteUnchanged(TargetRecord record) throws IOException {
+    try (BlockDevice _ = devices.openAlone(record.path(), record.identity(), Caching.CACHED)) {
+      parts.uses().requireFree(new PathUse(PathUse.Kind.TARGET, record.volume(), record.path()));
+      if (devices
+          .modified(record.path())
+          .filter(time -> !time.isAfter(record.changed()))
+          .isPresent()) devices.delete(record.path());
+    } catch (InUseException | RefusedException e) {
+      // The next round tries again.
+    }
   }
 
   /** Opens the target at the start, or where the last attempt stopped. The caller must close it. */

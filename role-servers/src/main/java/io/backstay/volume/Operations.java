@@ -8,7 +8,7 @@ import io.backstay.model.OperationReport.State;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.CrashGuard;
 import io.backstay.server.DestroyCheck;
@@ -64,7 +64,8 @@ public final class Operations<M extends VolumeMetadata<M>> {
   private final RetryLoop<M> attempts;
   private final Map<String, RunningOperation> running = new ConcurrentSkipListMap<>();
   private final Map<String, ReentrantLock> doors = new ConcurrentHashMap<>();
-  private final Gate stopping;
+  private final PeriodicTask parking;
+  private volatile Optional<PeriodicTask> meters = Optional.empty();
   private final AtomicBoolean stopped = new AtomicBoolean();
   private final AtomicLong movedByEnded = new AtomicLong();
 
@@ -80,7 +81,9 @@ public final class Operations<M extends VolumeMetadata<M>> {
     this.role = role;
     this.epochs = new EpochCheck(destroying.servers());
     this.attempts = new RetryLoop<>(server, time, store, role, destroying);
-    this.stopping = time.gate();
+    this.parking =
+        new PeriodicTask(
+            time, "suspend abandoned operations", PARK_AFTER.dividedBy(10), this::parkUnwatched);
   }
 
   /** Resumes all operations that an earlier process left RUNNING. */
@@ -91,7 +94,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
       }
     }
     crashes.forgetEnded();
-    time.fork("park", this::parkUnwatched);
+    parking.start();
   }
 
   /** Handles commands that concern operations. */
@@ -298,7 +301,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
    * @param more runs before each update of the metrics, every few seconds
    */
   public void measure(MeterRegistry registry, Runnable more) {
-    VolumeMeters.register(registry, this, more, time, stopped);
+    meters = Optional.of(VolumeMeters.register(registry, this, more, time));
   }
 
   long countBlocked() {
@@ -323,7 +326,8 @@ public final class Operations<M extends VolumeMetadata<M>> {
   /** Stops all operations so that they can resume later. Returns when they have stopped. */
   public void stop() throws InterruptedException {
     stopped.set(true);
-    stopping.open();
+    parking.stop();
+    meters.ifPresent(PeriodicTask::stop);
     for (RunningOperation live : running.values()) live.stop(RunningOperation.Stop.SERVER);
     for (RunningOperation live : running.values()) live.awaitOver();
   }
@@ -356,15 +360,7 @@ public final class Operations<M extends VolumeMetadata<M>> {
   }
 
   private void parkUnwatched() {
-    try {
-      while (!stopped.get()) {
-        stopping.await(PARK_AFTER.dividedBy(10));
-        for (RunningOperation live : running.values()) {
-          if (!live.wasWatchedWithin(PARK_AFTER)) live.stop(RunningOperation.Stop.PARKED);
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    for (RunningOperation live : running.values())
+      if (!live.wasWatchedWithin(PARK_AFTER)) live.stop(RunningOperation.Stop.PARKED);
   }
 }

@@ -1,6 +1,7 @@
 package io.backstay.volume;
 
 import io.backstay.model.OperationReport;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command.ListOperations;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -12,7 +13,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 
@@ -56,30 +56,15 @@ public final class VolumeMeters {
         .register(registry);
   }
 
-  /** Registers the metrics and updates them until told to stop. */
-  static void register(
-      MeterRegistry registry,
-      Operations<?> operations,
-      Runnable more,
-      Time time,
-      AtomicBoolean stopped) {
+  /** Registers the metrics, and returns the running task that updates them. */
+  static PeriodicTask register(
+      MeterRegistry registry, Operations<?> operations, Runnable more, Time time) {
     VolumeMeters meters = new VolumeMeters(registry, operations, more, time);
-    time.fork("meters", () -> meters.refreshUntil(stopped));
-  }
-
-  private void refreshUntil(AtomicBoolean stopped) {
-    try {
-      while (!stopped.get()) {
-        more.run();
-        refresh();
-        time.sleep(REFRESH_EVERY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    return new PeriodicTask(time, "update the metrics", REFRESH_EVERY, meters::refresh).startNow();
   }
 
   private void refresh() {
+    more.run();
     Map<Tags, Progress> running =
         progress(operations.select(new ListOperations(ListOperations.Which.RUNNING)));
     done.register(rows(running, Progress::bytesDone), true);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.RefusalCode;
+import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,16 +18,16 @@ class DirectoryStoreIT extends ObjectStoreContract {
 
   @Override
   ObjectStore open() {
-    return new DirectoryStore(directory);
+    return new DirectoryStore(directory, Time.system());
   }
 
   @Test
   void aMissingDirectoryIsNotCreatedAndItsObjectsDoNotCountAsLost() {
-    ObjectStore store = new DirectoryStore(directory.resolve("unmounted"));
+    ObjectStore store = new DirectoryStore(directory.resolve("unmounted"), Time.system());
     for (ThrowingCallable request :
         List.<ThrowingCallable>of(
             () -> put(store, "kits/a/1", "text"),
-            () -> store.require(new ObjectRef("kits/a/1", "", 4))))
+            () -> store.locate(new ObjectRef("kits/a/1", "", 4))))
       assertThatThrownBy(request)
           .isInstanceOfSatisfying(
               BucketException.class,
@@ -37,22 +38,50 @@ class DirectoryStoreIT extends ObjectStoreContract {
   @Test
   void nothingIsWrittenToAMountPointOnceItsDiskIsGone() throws IOException {
     Path mountPoint = Files.createDirectory(directory.resolve("usb"));
-    ObjectStore store = new DirectoryStore(mountPoint);
+    ObjectStore store = new DirectoryStore(mountPoint, Time.system());
     put(store, Bucket.MARKER + "0123456789abcdef", "text");
     ObjectRef piece = put(store, "pieces/a/1", "text");
     Files.move(mountPoint, directory.resolve("unplugged"));
     Files.createDirectory(mountPoint);
 
     assertThatThrownBy(() -> put(store, "pieces/a/2", "text")).hasMessageContaining("disappeared");
-    assertThatThrownBy(() -> store.require(piece)).hasMessageContaining("disappeared");
+    assertThatThrownBy(() -> store.locate(piece)).hasMessageContaining("disappeared");
     assertThat(mountPoint).isEmptyDirectory();
   }
 
   @Test
   void aForgedNameCannotLeaveTheDirectory() throws IOException {
     Files.writeString(directory.resolve("secret"), "text");
-    ObjectStore store = new DirectoryStore(Files.createDirectory(directory.resolve("bucket")));
+    ObjectStore store =
+        new DirectoryStore(Files.createDirectory(directory.resolve("bucket")), Time.system());
     assertDamage(
         () -> text(store, new ObjectRef("../secret", "", 4)), "is not the name of an object");
+  }
+
+  /** Rule U5: the owner of a share could make root delete any file. */
+  @Test
+  void nothingBehindALinkIsReadWrittenOrDeleted() throws IOException {
+    String name = "0123456789abcdef";
+    Path outside = Files.createDirectory(directory.resolve("outside"));
+    Files.writeString(outside.resolve(name), "text");
+    Path share = Files.createDirectory(directory.resolve("share"));
+    Files.createSymbolicLink(share.resolve("probes"), outside);
+    ObjectStore store = new DirectoryStore(share, Time.system());
+    ObjectRef object = new ObjectRef(Bucket.PROBES + name, "", 4);
+    Bucket bucket = new Bucket(store, new BucketKey(BucketKey.generate()), Time.system());
+
+    for (ThrowingCallable request :
+        List.<ThrowingCallable>of(
+            () -> bucket.deleteAll(Bucket.PROBES),
+            () -> store.delete(object),
+            () -> text(store, object),
+            () -> put(store, Bucket.PROBES + "new", "text")))
+      assertThatThrownBy(request)
+          .isInstanceOfSatisfying(
+              BucketException.class,
+              e -> assertThat(e.refusal().found()).contains("symbolic link"));
+
+    assertThat(listed(store, "")).isEmpty();
+    assertThat(outside.toFile().list()).containsExactly(name);
   }
 }

@@ -35,7 +35,9 @@ class GarageStoreIT extends ObjectStoreContract {
   @Override
   ObjectStore open() {
     return ObjectStore.at(
-        live.plainBucket("bucket" + BUCKETS.incrementAndGet()), Optional.of(LiveStore.KEYS));
+        live.plainBucket("bucket" + BUCKETS.incrementAndGet()),
+        Optional.of(LiveStore.KEYS),
+        Time.system());
   }
 
   @Test
@@ -49,8 +51,8 @@ class GarageStoreIT extends ObjectStoreContract {
   @Test
   void anErrorDoesNotRepeatTheAccessKey() {
     var unknown = new BucketCredentials("GKffffffffffffffffffffffff", "wrong", Optional.empty());
-    assertThatThrownBy(
-            () -> listed(ObjectStore.at(live.address("ready"), Optional.of(unknown)), ""))
+    assertThatThrownBy(() ->
+            listed(ObjectStore.at(live.address("ready"), Optional.of(unknown), Time.system()), ""))
         .hasMessageContaining("rejects the credentials")
         .hasMessageNotContaining(unknown.accessKey());
   }

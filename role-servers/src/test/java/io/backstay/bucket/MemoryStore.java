@@ -46,6 +46,8 @@ public final class MemoryStore implements ObjectStore {
   /** Whether a listing omits an entry. */
   public volatile Predicate<ObjectRef> omits = _ -> false;
 
+  public volatile boolean allowsDeletion = true;
+
   public MemoryStore(Supplier<Instant> clock) {
     this.clock = clock;
   }
@@ -68,21 +70,27 @@ public final class MemoryStore implements ObjectStore {
 
   @Override
   public synchronized void get(ObjectRef object, ByteBuffer into) throws IOException {
-    require(object);
+    locate(object);
     if (version(object).kind == Kind.COLD)
       throw BucketException.damaged(object, "is in cold storage");
     into.put(version(object).content.duplicate());
   }
 
   @Override
-  public synchronized void require(ObjectRef object) throws IOException {
+  public synchronized ObjectRef locate(ObjectRef object) throws IOException {
     faults.at("get", object.name());
     int bytes = version(object).content.remaining();
     if (bytes != object.bytes()) throw BucketException.ofOtherSize(object, bytes);
+    return new ObjectRef(object.name(), version(object).id, bytes);
   }
 
   private Version version(ObjectRef object) throws BucketException {
-    return find(object).orElseThrow(() -> BucketException.damaged(object, "is missing"));
+    return find(object)
+        .or(() ->
+            objects.getOrDefault(object.name(), List.of()).reversed().stream()
+                .filter(one -> one.kind != Kind.DELETE_MARKER)
+                .findFirst())
+        .orElseThrow(() -> BucketException.damaged(object, "is missing"));
   }
 
   private Optional<Version> find(ObjectRef object) {
@@ -115,6 +123,7 @@ public final class MemoryStore implements ObjectStore {
   @Override
   public synchronized boolean delete(ObjectRef object) throws IOException {
     faults.at("delete", object.name());
+    if (!allowsDeletion) return false;
     if (find(object).filter(one -> one.lockedUntil.isAfter(clock.get())).isPresent()) return false;
     expire(object);
     faults.at("after delete", object.name());

@@ -18,6 +18,8 @@ import org.junit.jupiter.api.Test;
 
 /** What every {@link ObjectStore} must do. */
 abstract class ObjectStoreContract {
+  static final String UPLOAD = "pieces/" + "0123456789abcdef/".repeat(3);
+
   /** A new, empty store. */
   abstract ObjectStore open() throws Exception;
 
@@ -59,12 +61,21 @@ abstract class ObjectStoreContract {
   void aDeletedObjectIsMissingAndLeavesNoMarker() throws Exception {
     ObjectStore store = open();
     ObjectRef object = put(store, "pieces/a/b/c/1", "text");
-    store.require(object);
+    store.locate(object);
     assertThat(store.delete(object)).isTrue();
     assertThat(store.delete(object)).as("a repeated deletion").isTrue();
     assertThat(listed(store, "")).isEmpty();
-    assertDamage(() -> store.require(object), "is missing");
+    assertDamage(() -> store.locate(object), "is missing");
     assertDamage(() -> text(store, object), "is missing");
+  }
+
+  @Test
+  void anObjectIsFoundByItsNameAfterTheBucketWasCopied() throws Exception {
+    ObjectStore store = open();
+    ObjectRef stored = put(store, UPLOAD + "1", "text");
+    ObjectRef original = new ObjectRef(stored.name(), "3HL4kqtJlcpXroDTDmJ.rmSpXd3dIbrHY", 4);
+    assertThat(text(store, original)).isEqualTo("text");
+    assertThat(store.locate(original)).isEqualTo(stored);
   }
 
   @Test
@@ -73,7 +84,7 @@ abstract class ObjectStoreContract {
     ObjectRef stored = put(store, "kits/a/1", "text");
     ObjectRef longer = new ObjectRef(stored.name(), stored.version(), 5);
     assertDamage(() -> text(store, longer), "has 4 bytes instead of 5");
-    assertDamage(() -> store.require(longer), "has 4 bytes instead of 5");
+    assertDamage(() -> store.locate(longer), "has 4 bytes instead of 5");
   }
 
   @Test
@@ -95,12 +106,14 @@ abstract class ObjectStoreContract {
   void aListingAndADeletionContinueBeyondOnePage() throws Exception {
     ObjectStore store = open();
     List<Integer> numbers = IntStream.range(0, ObjectStore.PAGE_ENTRIES + 3).boxed().toList();
-    Workers.forEach(Time.system(), numbers, number -> put(store, "pieces/" + number, "x"));
+    Workers.forEach(
+        Time.system(), numbers, number -> put(store, UPLOAD + "%016x".formatted(number), "x"));
     assertThat(listed(store, "pieces/")).hasSameSizeAs(numbers).doesNotHaveDuplicates();
+    ObjectRef foreign = put(store, "pieces/notes.txt", "x");
     assertThat(
             new Bucket(store, new BucketKey(BucketKey.generate()), Time.system())
                 .deleteAll("pieces/"))
         .isTrue();
-    assertThat(listed(store, "")).isEmpty();
+    assertThat(listed(store, "")).as("an object that is not ours").containsExactly(foreign);
   }
 }

@@ -9,9 +9,12 @@ import com.sun.net.httpserver.HttpServer;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
+import io.backstay.seam.Time;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,7 +44,7 @@ class S3ErrorsIT {
             Optional.of("http://127.0.0.1:" + port),
             Optional.empty(),
             Optional.empty());
-    try (ObjectStore store = ObjectStore.at(address, Optional.of(LiveStore.KEYS))) {
+    try (ObjectStore store = ObjectStore.at(address, Optional.of(LiveStore.KEYS), Time.system())) {
       return catchThrowableOfType(BucketException.class, () -> Bucket.download(store, PIECE))
           .refusal();
     }
@@ -90,5 +93,37 @@ class S3ErrorsIT {
   @Test
   void aStoreThatIsDownIsUnreachable() throws IOException {
     assertThat(refusalOfDownload(1).code()).isEqualTo(RefusalCode.UNREACHABLE);
+  }
+
+  @Test
+  void anEndlessErrorIsCutOff() throws IOException {
+    Refusal refusal =
+        refusalOfDownload(exchange -> {
+          exchange.sendResponseHeaders(403, 0);
+          exchange.getResponseBody().write("<Error><Message>".getBytes(UTF_8));
+          while (true) exchange.getResponseBody().write("x".repeat(65536).getBytes(UTF_8));
+        });
+
+    assertThat(refusal.found()).contains("larger than 64 KiB");
+  }
+
+  @Test
+  void aConnectionGoesThroughTheWebProxy() throws IOException {
+    HttpServer proxy =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    proxy.createContext("/", answering(200, "from the proxy"));
+    proxy.start();
+    try {
+      var connections =
+          new S3Connections(
+              Optional.empty(), Map.of("http_proxy", "127.0.0.1:" + proxy.getAddress().getPort()));
+      assertThat(
+              connections
+                  .createConnection(URI.create("http://store.invalid/bucket"))
+                  .getInputStream())
+          .hasContent("from the proxy");
+    } finally {
+      proxy.stop(0);
+    }
   }
 }

@@ -46,7 +46,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   }
 
   private static ObjectStore at(BucketAddress address) {
-    return ObjectStore.at(address, Optional.of(LiveStore.KEYS));
+    return ObjectStore.at(address, Optional.of(LiveStore.KEYS), Time.system());
   }
 
   private static Bucket bucket(ObjectStore store) {
@@ -82,7 +82,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void theOriginalIsFoundUnderNewerVersionsAndDeleteMarkers() throws Exception {
     ObjectStore store = at(live.lockedBucket("hidden"));
-    String name = "kits/a/0123456789abcdef";
+    String name = "kits/0123456789abcdef/0123456789abcdef";
     ObjectRef original = put(store, name, "original");
     live.client()
         .putObject(
@@ -98,7 +98,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void extendingALockDoesNotChangeWhenAnObjectWasReceived() throws Exception {
     ObjectStore store = open();
-    ObjectRef object = put(store, "kits/a/0123456789abcdef", "text");
+    ObjectRef object = put(store, "kits/0123456789abcdef/0123456789abcdef", "text");
     Instant received = Bucket.originals(store, "kits/").getFirst().received();
     while (!store.clock().orElseThrow().isAfter(received.plusSeconds(1))) Thread.onSpinWait();
     store.lock(object, received.plusSeconds(3600));
@@ -108,7 +108,8 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void wrongCredentialsAndAMissingBucketAreNamed() {
     var wrong = new BucketCredentials(LiveStore.KEYS.accessKey(), "wrong", Optional.empty());
-    assertThatThrownBy(() -> listed(ObjectStore.at(live.address("ready"), Optional.of(wrong)), ""))
+    assertThatThrownBy(() ->
+            listed(ObjectStore.at(live.address("ready"), Optional.of(wrong), Time.system()), ""))
         .hasMessageContaining("rejects the credentials");
     assertThatThrownBy(() -> listed(at(live.address("absent")), ""))
         .hasMessageContaining("does not exist");

@@ -39,6 +39,7 @@ class TemporalWatchTest {
 
   private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
 
+  private Set<String> fullHosts = Set.of();
   private final NodeWatch peers = new NodeWatch("c0", new Site(), time);
   private final TemporalWatch watch = new TemporalWatch(peers, time);
 
@@ -52,6 +53,14 @@ class TemporalWatchTest {
     isTemporalUp = false;
     assertThat(after(29, "c1", "c2")).isEmpty();
     assertThat(after(2, "c1", "c2")).contains(ACTIVE.movedTo("c2"));
+  }
+
+  @Test
+  void theRoleMovesFromAFullDiskToAHostWithSpace() throws Exception {
+    fullHosts = Set.of("h1", "h2");
+    assertThat(after(40, "c1", "c2")).contains(ACTIVE.movedTo("c0"));
+    fullHosts = Set.of("h0", "h1", "h2");
+    assertThat(after(40, "c1", "c2")).isEmpty();
   }
 
   @Test
@@ -95,7 +104,12 @@ class TemporalWatchTest {
     public Reply ask(ServerRecord server, Command command, Duration limit) {
       if (server.role() == Role.WORKER)
         return new Reply.WorkerFacts(
-            Optional.empty(), List.of(), !isTemporalUp, Optional.empty(), Optional.of(1L));
+            Optional.empty(),
+            List.of(),
+            !isTemporalUp,
+            Optional.empty(),
+            Optional.of(1L),
+            fullHosts.contains(server.node()));
       return new NodeFacts(
           server.name(),
           NodeFacts.State.FOLLOWER,

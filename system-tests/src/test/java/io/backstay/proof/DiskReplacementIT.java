@@ -137,6 +137,8 @@ class DiskReplacementIT {
     Answer failed = group.run("disk", "fail", "a0", slot(3), "--yes");
     assertThat(failed.exit()).as("%s", failed).isZero();
     assertThat(failed.out()).contains("backstay disk init a0 " + slot(3));
+    assertThat(group.ask("disk", "fail", "a0", slot(1), "--yes").error().toString())
+        .contains("is healthy");
 
     unsuitableDisksAreRefused(old);
     plug(3, newDisk());

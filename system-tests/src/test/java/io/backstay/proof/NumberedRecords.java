@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.nbd.NbdClient;
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.nbd.NbdSource;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -99,7 +100,8 @@ final class NumberedRecords implements AutoCloseable {
     String name = export.path("name").asText();
     ByteBuffer sector = ByteBuffer.allocate(512);
     try (NbdSource disk =
-        NbdSource.connect(NbdClient.address(export.path("nbdUri").asText()), name)) {
+        NbdSource.connect(
+            NbdEndpoint.at(NbdClient.address(export.path("nbdUri").asText())), name)) {
       disk.read(0, sector);
     }
     group.succeed("export", volume, "--close", name);

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 public final class GuestPaths {
   public static final int CHARACTERS_MAX = 4096;
 
+  private static final int SHOWN_CHARACTERS = 120;
   private static final char FIRST_ESCAPE = 0xef80;
   private static final char LAST_ESCAPE = 0xefff;
 
@@ -41,6 +42,13 @@ public final class GuestPaths {
         || path.length() <= CHARACTERS_MAX
             && path.indexOf(0) < 0
             && Stream.of(path.split("/", -1)).noneMatch(Set.of("", ".", "..")::contains);
+  }
+
+  /** Tells the user that an entry was not copied because of its path. */
+  public static String skipped(String path) {
+    return "'%s' was skipped, with any others like it, because its path is too long or invalid"
+        .formatted(
+            path.length() > SHOWN_CHARACTERS ? path.substring(0, SHOWN_CHARACTERS) + "..." : path);
   }
 
   public static String decode(byte[] bytes) {

@@ -18,7 +18,8 @@ public record BucketCredentials(String accessKey, String secretKey, Optional<Str
 
   /** Removes the keys from a text. Some stores repeat the access key in their error messages. */
   public String hiddenIn(String text) {
-    return text.replace(secretKey, HIDDEN).replace(accessKey, HIDDEN);
+    String withoutToken = sessionToken.map(token -> text.replace(token, HIDDEN)).orElse(text);
+    return withoutToken.replace(secretKey, HIDDEN).replace(accessKey, HIDDEN);
   }
 
   @Override

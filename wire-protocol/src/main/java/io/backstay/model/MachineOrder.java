@@ -4,8 +4,11 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * What a storage server is asked to make of a virtual machine's backup (rules V12, V13 and V17).
@@ -21,6 +24,9 @@ import java.util.Optional;
  * @param start whether the VM starts at once, before its data has arrived
  * @param lost the VM's own host, if an operator declares it lost
  * @param without targets of disks to leave out
+ * @param format the format of the new disk files, "raw" or "qcow2"; empty for qcow2 if the original
+ *     had that format, and otherwise raw
+ * @param devices empty block devices to use instead of new files, by target
  * @param approved the host resources that the definition may use; see {@link
  *     MachinePreview#hostResources}
  * @param patience how long a rehearsal waits for the guest; empty for the default
@@ -38,6 +44,8 @@ public record MachineOrder(
     Boolean start,
     Optional<String> lost,
     List<String> without,
+    Optional<String> format,
+    Map<String, String> devices,
     List<String> approved,
     Optional<Duration> patience) {
   /** The command in the {@link Grant}. */
@@ -65,6 +73,15 @@ public record MachineOrder(
       throw new IllegalArgumentException("the directory is not absolute: " + directory.get());
     start = purpose == Purpose.REHEARSAL || Boolean.TRUE.equals(start);
     without = without == null ? List.of() : List.copyOf(without);
+    format = format == null ? Optional.empty() : format;
+    devices = devices == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(devices));
+    if (format.filter(given -> !given.matches("raw|qcow2")).isPresent())
+      throw new IllegalArgumentException("the format must be raw or qcow2, not " + format.get());
+    if (start && (!devices.isEmpty() || format.equals(Optional.of("raw"))))
+      throw new IllegalArgumentException(
+          "--start needs qcow2 files, so it cannot be combined with --device or --format raw");
+    if (devices.values().stream().anyMatch(path -> !path.startsWith("/")))
+      throw new IllegalArgumentException("the path of a device must be absolute");
     approved = approved == null ? List.of() : List.copyOf(approved);
   }
 

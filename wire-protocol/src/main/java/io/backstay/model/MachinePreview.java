@@ -29,7 +29,7 @@ public record MachinePreview(
    * @param copies the archives that have the moment, in order of preference
    * @param path the new disk
    * @param staging the file that an archive writes; it is renamed to {@code path} when all disks
-   *     are complete
+   *     are complete. For a block device, both are the same
    */
   public record Disk(
       String target,

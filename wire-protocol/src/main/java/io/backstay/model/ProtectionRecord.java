@@ -36,6 +36,8 @@ import java.util.stream.Stream;
  *     do not raise the number of copies that the volume should have
  * @param retired when the storage server released the source for good. The archives keep the points
  *     of a retired volume, but it gets no new ones
+ * @param preferredPrimary the archive that was the primary until it went down, and becomes the
+ *     primary again once it has caught up (rule R6)
  */
 @RecordBuilder
 public record ProtectionRecord(
@@ -55,7 +57,8 @@ public record ProtectionRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> born,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> retired) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> retired,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> preferredPrimary) {
   public ProtectionRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(Shipping.NONE);
@@ -207,7 +210,19 @@ public record ProtectionRecord(
   public ProtectionRecord withPrimary(String archive) {
     List<String> first = with(List.of(archive), log.isPresent() ? archives : List.of());
     List<String> others = copies().stream().filter(copy -> !first.contains(copy)).toList();
-    return next().archives(first).replicas(others).primary(archive).build();
+    return next()
+        .archives(first)
+        .replicas(others)
+        .primary(archive)
+        .preferredPrimary(Optional.empty())
+        .build();
+  }
+
+  /** Like {@link #withPrimary}, but only until the preferred primary is back. */
+  public ProtectionRecord withTemporaryPrimary(String archive) {
+    Optional<String> preferred =
+        preferredPrimary.or(() -> Optional.of(primary)).filter(other -> !other.equals(archive));
+    return withPrimary(archive).copy().preferredPrimary(preferred).build();
   }
 
   private static List<String> with(List<String> archives, List<String> more) {
@@ -286,6 +301,7 @@ public record ProtectionRecord(
     boolean isRegularCopy = copies().contains(server) && !substitutes.contains(server);
     return next()
         .shipping(shipping.map(settings -> settings.without(server)))
+        .preferredPrimary(preferredPrimary.filter(archive -> !archive.equals(server)))
         .archives(without(archives, server))
         .replicas(without(replicas, server))
         .substitutes(
@@ -340,6 +356,7 @@ public record ProtectionRecord(
             .history(later.history)
             .substitutes(later.substitutes)
             .retired(later.retired)
+            .preferredPrimary(later.preferredPrimary)
             .build());
   }
 

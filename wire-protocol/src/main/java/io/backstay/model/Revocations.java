@@ -21,9 +21,15 @@ public record Revocations(Instant upTo, List<Revoked> passes) {
   public static final int PASSES_MAX = 256;
 
   /**
+   * @param id the id of a pass; or a name, for all passes that were issued to it until {@code
+   *     issued}
    * @param end when the pass would have expired
    */
-  public record Revoked(String id, Instant issued, Instant end) {}
+  public record Revoked(String id, Instant issued, Instant end) {
+    boolean covers(Pass pass) {
+      return id.equals(pass.id()) || id.equals(pass.name()) && !pass.issued().isAfter(issued);
+    }
+  }
 
   public Revocations {
     Objects.requireNonNull(upTo, "upTo");
@@ -31,8 +37,7 @@ public record Revocations(Instant upTo, List<Revoked> passes) {
   }
 
   public boolean covers(Pass pass) {
-    return !pass.issued().isAfter(upTo)
-        || passes.stream().anyMatch(one -> one.id().equals(pass.id()));
+    return !pass.issued().isAfter(upTo) || passes.stream().anyMatch(one -> one.covers(pass));
   }
 
   /** These revocations, plus one pass. */

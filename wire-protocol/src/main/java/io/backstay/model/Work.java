@@ -210,6 +210,12 @@ public sealed interface Work {
       long bytesPerSecondMax,
       Optional<Signed> grant)
       implements AtArchive {
+    /**
+     * Marks a file in a restore directory that the archive deletes after a week, if it is
+     * unchanged.
+     */
+    public static final String TEMPORARY_SUFFIX = ".temporary.img";
+
     public Restore {
       Names.require("node", node);
       Objects.requireNonNull(overwrite, "overwrite");

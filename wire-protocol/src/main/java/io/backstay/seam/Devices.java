@@ -3,6 +3,7 @@ package io.backstay.seam;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -188,5 +189,10 @@ public interface Devices {
   /** Allocates zeroed memory that is never freed and is suited to direct IO with these devices. */
   default ByteBuffer memory(int bytes) {
     return BufferPool.aligned(bytes);
+  }
+
+  /** When a file's data last changed; empty if that is unknown. */
+  default Optional<Instant> modified(String path) throws IOException {
+    return Optional.empty();
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.seam;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /** A {@link Time} that delegates to another one, except for methods that a subclass overrides. */
@@ -35,6 +36,11 @@ public abstract class OtherTime implements Time {
   @Override
   public Thread fork(String name, Runnable body) {
     return time.fork(name, body);
+  }
+
+  @Override
+  public Optional<TaskMonitor> monitor() {
+    return time.monitor();
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.backstay.seam;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 
@@ -44,21 +45,9 @@ public interface Time {
     return ended;
   }
 
-  /** Runs the task after each pause, until this thread is interrupted. */
-  default void repeat(Duration pause, Task task) {
-    try {
-      while (true) {
-        sleep(pause);
-        task.run();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  /** The work of {@link #repeat}. */
-  interface Task {
-    void run() throws InterruptedException;
+  /** Where background tasks report their failures; empty outside of servers and the supervisor. */
+  default Optional<TaskMonitor> monitor() {
+    return Optional.empty();
   }
 
   /**

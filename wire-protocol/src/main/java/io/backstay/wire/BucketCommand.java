@@ -1,8 +1,11 @@
 package io.backstay.wire;
 
+import io.backstay.model.BucketAddress;
+import io.backstay.model.BucketCredentials;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.Bytes;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Quick commands to an archive about its buckets. All are idempotent. If the store is slow, the
@@ -14,6 +17,12 @@ public sealed interface BucketCommand extends Command.ForBuckets {
    * archive does not store the settings. Answered by {@link Reply.Done}.
    */
   record ProbeBucket(BucketSettings settings) implements BucketCommand {}
+
+  /**
+   * Find out which keys the copy at an address was made with. Answered by {@link Reply.BucketKeys}.
+   */
+  record IdentifyBucket(BucketAddress address, Optional<BucketCredentials> credentials)
+      implements BucketCommand {}
 
   /**
    * Replace the archive's list of buckets. Answered by {@link Reply.Done}.

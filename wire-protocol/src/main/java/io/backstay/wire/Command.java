@@ -982,12 +982,11 @@ public sealed interface Command {
   /**
    * Revoke passes at an operator's request. Idempotent. Answered by {@link Reply.Done}.
    *
-   * @param id empty for all passes issued so far
+   * @param id the id of a pass, or a name for all its passes; empty for all passes issued so far
    */
   record RevokePasses(Optional<String> id) implements ForCatalog {
     public RevokePasses {
-      if (id.isPresent() && !Pass.isId(id.get()))
-        throw new IllegalArgumentException("not the id of a pass: " + id.get());
+      id.filter(given -> !Pass.isId(given)).ifPresent(name -> Names.require("pass", name));
     }
   }
 

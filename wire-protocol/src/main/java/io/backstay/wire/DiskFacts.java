@@ -26,6 +26,12 @@ public record DiskFacts(
         .or(() -> secondsToNoInodes);
   }
 
+  /**
+   * With less free space, Temporal cannot write its journal. The supervisor keeps twice as much
+   * free until its reserve is used up.
+   */
+  public static final long TEMPORAL_BYTES_MIN = 4L << 20;
+
   /** Upper limit for {@link #freeBytesMin}, reached on disks of 50 GiB or more. */
   private static final long FREE_BYTES_MAX = 1L << 30;
 

@@ -43,16 +43,24 @@ public sealed interface Reply {
   record Done() implements Reply {}
 
   /**
+   * @param keyIds empty if the address has no copy
+   */
+  record BucketKeys(List<String> keyIds) implements Reply {}
+
+  /**
    * @param detached the volumes that need no backups, because their disk was detached or excluded
    * @param trouble why the VMs are unknown; the lists are then empty
    * @param hasLibvirt whether libvirt's client is installed
+   * @param rehearsals the last restore drill on this host of each VM, wherever that VM runs, by the
+   *     prefix of its volumes
    */
   record Machines(
       List<MachineFacts> machines,
       List<String> detached,
       Optional<String> trouble,
       boolean hasLibvirt,
-      List<Launched> launched)
+      List<Launched> launched,
+      Map<String, MachineFacts.Rehearsal> rehearsals)
       implements Reply {
 
     /**
@@ -71,7 +79,8 @@ public sealed interface Reply {
 
     /** For a host whose VMs are unknown. */
     public static Machines unknown(String trouble, boolean hasLibvirt, List<Launched> launched) {
-      return new Machines(List.of(), List.of(), Optional.of(trouble), hasLibvirt, launched);
+      return new Machines(
+          List.of(), List.of(), Optional.of(trouble), hasLibvirt, launched, Map.of());
     }
 
     public Optional<MachineFacts> find(String uuid) {
@@ -180,13 +189,15 @@ public sealed interface Reply {
    * @param stuck runs that will not continue without intervention
    * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
    * @param generation that of the Temporal server it uses (rule C13); empty for generation 0
+   * @param isDiskFull whether its host has no disk space left for Temporal's database
    */
   record WorkerFacts(
       Optional<String> trouble,
       List<StuckRun> stuck,
       Boolean isCutOff,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NewCopyFacts> newCopies,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation,
+      boolean isDiskFull)
       implements Reply {
 
     /** For a worker in generation 0. */
@@ -195,7 +206,7 @@ public sealed interface Reply {
         List<StuckRun> stuck,
         Boolean isCutOff,
         Optional<NewCopyFacts> newCopies) {
-      this(trouble, stuck, isCutOff, newCopies, Optional.empty());
+      this(trouble, stuck, isCutOff, newCopies, Optional.empty(), false);
     }
 
     /**

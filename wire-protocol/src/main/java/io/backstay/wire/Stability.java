@@ -1,5 +1,6 @@
 package io.backstay.wire;
 
+import io.backstay.seam.TaskFailure;
 import java.time.Instant;
 import java.util.List;
 
@@ -9,14 +10,20 @@ import java.util.List;
  * @param crashes covers every process on the host, because a crashing process may be unable to
  *     report its own crashes
  * @param delayed work that this server has postponed because of its own crashes
+ * @param failingTasks background tasks of this server that keep failing or hang
  * @param heapBytesMax the server's heap limit (rule G5); 0 if unknown
  */
-public record Stability(List<Crashes> crashes, List<Delayed> delayed, long heapBytesMax) {
-  public static final Stability UNKNOWN = new Stability(List.of(), List.of(), 0);
+public record Stability(
+    List<Crashes> crashes,
+    List<Delayed> delayed,
+    List<TaskFailure> failingTasks,
+    long heapBytesMax) {
+  public static final Stability UNKNOWN = new Stability(List.of(), List.of(), List.of(), 0);
 
   public Stability {
     crashes = List.copyOf(crashes);
     delayed = List.copyOf(delayed);
+    failingTasks = List.copyOf(failingTasks);
   }
 
   /**

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -301,5 +302,11 @@ final class MemoryDevices implements Devices {
     } catch (IllegalArgumentException e) {
       throw new UnusablePathException(e.getMessage(), e);
     }
+  }
+
+  /** The twin keeps no times, so its files count as old. */
+  @Override
+  public Optional<Instant> modified(String path) {
+    return Optional.of(Instant.EPOCH);
   }
 }

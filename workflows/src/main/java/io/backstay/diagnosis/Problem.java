@@ -57,6 +57,8 @@ public record Problem(
     SERVER_COPIED(true),
     /** A process has crashed several times, and may do so again (rule G6). */
     SERVER_CRASHING(true),
+    /** A background task of a process keeps failing or hangs. */
+    TASK_FAILING(false),
     WORKER_AWAY(true),
     /** The web console is unavailable. Backups and restores do not depend on it. */
     GATEWAY_AWAY(false),

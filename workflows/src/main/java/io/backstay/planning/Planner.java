@@ -445,8 +445,10 @@ public final class Planner implements PlanActivities {
       asked
           .answers(input.volume(), record.copiesBut(input.to()))
           .forEach((server, answer) -> answer.ifPresent(one -> facts.put(server, one)));
-    return chosen(
-        () -> ChangePrimaryPlan.choose(head(), record, input.to(), facts, input.acceptGap()));
+    ChangePrimaryPlan plan =
+        chosen(
+            () -> ChangePrimaryPlan.choose(head(), record, input.to(), facts, input.acceptGap()));
+    return input.failover() == null ? plan : plan.temporary(record);
   }
 
   @Override

@@ -254,6 +254,7 @@ public record AddVolumePlan(Head head, ProtectionRecord record, List<String> ser
         Optional.empty(),
         Optional.empty(),
         List.of(),
+        Optional.empty(),
         Optional.empty());
   }
 

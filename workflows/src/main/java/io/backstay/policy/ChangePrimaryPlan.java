@@ -58,8 +58,22 @@ public record ChangePrimaryPlan(
           .get(
               "wait, or run 'backstay replicate %s --to %s'; to change the primary archive anyway, add --accept-gap"
                   .formatted(record.volume(), to));
-    ProtectionRecord next = record.primary().equals(to) ? record : record.withPrimary(to);
+    ProtectionRecord next =
+        record.primary().equals(to) && record.preferredPrimary().isEmpty()
+            ? record
+            : record.withPrimary(to);
     return new ChangePrimaryPlan(head, next, record.primary(), gap.map(Duration::toSeconds));
+  }
+
+  /**
+   * This plan as a failover, which is undone when the previous primary has caught up.
+   *
+   * @param current the record that the plan was made from
+   */
+  public ChangePrimaryPlan temporary(ProtectionRecord current) {
+    String to = record.primary();
+    return new ChangePrimaryPlan(
+        head, before.equals(to) ? current : current.withTemporaryPrimary(to), before, gapSeconds);
   }
 
   /**

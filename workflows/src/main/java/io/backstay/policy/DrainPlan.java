@@ -159,7 +159,10 @@ public record DrainPlan(
     private DrainPlan archive() throws RefusedException {
       String leaving = wanted.leaving();
       boolean isPrimary = record.primary().equals(leaving);
-      boolean getsLog = record.streamsTo(leaving);
+      // Without its source, a volume has no new log, and its copies can only be replicated.
+      boolean isSourceLost =
+          answers.containsKey(record.storage()) && facts(record.storage()).isEmpty();
+      boolean getsLog = record.streamsTo(leaving) && !(isSourceLost && wanted.acceptGap());
       String to = wanted.to().orElseGet(() -> otherCopy().orElse(leaving));
       if (to.equals(leaving))
         throw refused(
@@ -178,6 +181,12 @@ public record DrainPlan(
       if (other.isPresent() && (!getsLog || record.archives().contains(other.get())))
         return step(Step.CHANGE_PRIMARY, other.get());
       if (!wanted.acceptGap()) return step(Step.WAIT, leaving);
+      if (isSourceLost)
+        throw refused(
+            "%s has the only copy, and %s has lost the volume, so no new backup can be made"
+                .formatted(leaving, record.storage()),
+            "restart %s, or restore the volume from a bucket; if all its data is lost, run 'backstay volume clear %s'"
+                .formatted(leaving, record.volume()));
       Step backup = getsLog && other.isPresent() ? Step.HASH_BACKUP : Step.FULL_BACKUP;
       return takeOver(backup, other.orElse(to));
     }

@@ -95,12 +95,12 @@ final class AutomaticCopies {
   }
 
   /** Call this regularly, from one thread. */
-  void look() throws InterruptedException {
+  void look() throws RefusedException, IOException, InterruptedException {
     try {
       facts = Optional.of(repair());
     } catch (RefusedException | IOException | RuntimeException e) {
-      if (facts.isPresent()) LOG.warn("cannot check for missing copies: {}", e.getMessage());
       facts = Optional.empty();
+      throw e;
     }
   }
 

@@ -7,6 +7,7 @@ import io.backstay.activity.ShortActivities;
 import io.backstay.model.RefusedException;
 import io.backstay.model.StuckRun;
 import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.NewCopyFacts;
 import io.backstay.wire.Servers;
@@ -27,6 +28,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -82,8 +84,10 @@ public final class BackstayWorker implements AutoCloseable {
   private final SourceVerifier sources;
   private final DamageRepairs repairs;
   private final AutomaticCopies copies;
+  private final PrimaryFailover failover;
   private final RunKeeper keeper;
   private final Gate closing;
+  private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
   private volatile boolean searchable;
   private volatile List<StuckRun> stuck = List.of();
@@ -112,6 +116,8 @@ public final class BackstayWorker implements AutoCloseable {
     this.gaps = new GapBackups(servers, Runs.on(namespace, time)::start);
     this.repairs = new DamageRepairs(servers, Runs.on(namespace, time)::start, time);
     this.copies = new AutomaticCopies(servers, Runs.on(namespace, time), registry, time);
+    this.failover =
+        new PrimaryFailover(servers, PrimaryFailover.through(Runs.on(namespace, time)), time);
     OpenRuns open = new OpenRuns(servers, temporal, settings.namespace(), time);
     this.keeper = new RunKeeper(open, time);
     this.factory = WorkerFactory.newInstance(client(), factoryOptions(time, keeper));
@@ -165,51 +171,45 @@ public final class BackstayWorker implements AutoCloseable {
     };
   }
 
+  /** Each duty is a separate task, so that one that fails does not hold up the others. */
   private void work() {
     connect();
-    time.fork("keep the open runs", () -> keeper.keep(() -> closed));
-    time.fork("watch the archives", this::watchArchives);
-    boolean kept = true;
-    try {
-      do kept = keepSchedules(kept);
-      while (!closing.await(kept ? SCHEDULES_EVERY : CONNECT_AGAIN_AFTER));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    tasks.add(keeper.start());
+    every(AutomaticCopies.LOOK_EVERY, "replace missing copies", copies::look);
+    every(PrimaryFailover.INTERVAL, "redirect backups from unreachable archives", failover::check);
+    every(SCHEDULES_EVERY, "synchronize the schedules", this::keepSchedules);
+    inOwnNamespace(
+        "find stuck runs", () -> stuck = new RunRows(temporal, settings.namespace(), time).stuck());
+    inOwnNamespace("find late backups", late::measure);
+    inOwnNamespace("close gaps in the backups", gaps::begin);
+    inOwnNamespace("verify converted disks", sources::begin);
+    inOwnNamespace("repair damaged points", repairs::begin);
+    if (closed) tasks.forEach(PeriodicTask::stop);
   }
 
-  private void watchArchives() {
-    try {
-      do copies.look();
-      while (!closing.await(AutomaticCopies.LOOK_EVERY));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  private void every(Duration interval, String name, PeriodicTask.Body body) {
+    tasks.add(
+        new PeriodicTask(time, name, interval, body).retryingAfter(CONNECT_AGAIN_AFTER).startNow());
+  }
+
+  /** The namespace may have been replaced by that of another group, which must not be changed. */
+  private void inOwnNamespace(String name, PeriodicTask.Body body) {
+    every(
+        SCHEDULES_EVERY,
+        name,
+        () -> {
+          if (trouble.isEmpty()) body.run();
+        });
   }
 
   /**
    * Synchronizes the schedules in Temporal with the catalog, for example after Temporal lost its
    * database (rule S1).
-   *
-   * @param before whether the previous attempt succeeded, so that a failure is logged only once
-   * @return whether this attempt succeeded
    */
-  private boolean keepSchedules(boolean before) throws InterruptedException {
-    try {
-      keepNamespace();
-      stuck = new RunRows(temporal, settings.namespace(), time).stuck();
-      if (namespace.isLeft(time.now())) schedules.withdraw();
-      else schedules.reconcile();
-      late.measure();
-      gaps.begin();
-      sources.begin();
-      repairs.begin();
-      return true;
-    } catch (RefusedException | IOException | RuntimeException e) {
-      if (before && !closed)
-        LOG.warn("could not compare the schedules with the catalog: {}", e.getMessage());
-      return false;
-    }
+  private void keepSchedules() throws RefusedException, IOException, InterruptedException {
+    keepNamespace();
+    if (namespace.isLeft(time.now())) schedules.withdraw();
+    else schedules.reconcile();
   }
 
   /** Creates the namespace. Never takes over a namespace that belongs to another group. */
@@ -300,6 +300,7 @@ public final class BackstayWorker implements AutoCloseable {
   public void close() {
     closed = true;
     closing.open();
+    tasks.forEach(PeriodicTask::stop);
     factory.shutdownNow();
     factory.awaitTermination(DRAIN_WITHIN.toMillis(), TimeUnit.MILLISECONDS);
     temporal.shutdownNow();

@@ -4,6 +4,7 @@ import io.backstay.model.OpenRun;
 import io.backstay.model.RefusedException;
 import io.backstay.policy.Plan;
 import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.temporal.activity.ActivityExecutionContext;
@@ -21,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +43,7 @@ final class RunKeeper extends WorkerInterceptorBase {
 
   private final OpenRuns runs;
   private final Time time;
-  private final Gate due;
+  private final PeriodicTask task;
 
   /** Ids of the runs that this worker has seen. Forgetting one only repeats a request. */
   private final Set<String> seen = ConcurrentHashMap.newKeySet();
@@ -57,22 +57,20 @@ final class RunKeeper extends WorkerInterceptorBase {
   RunKeeper(OpenRuns runs, Time time) {
     this.runs = runs;
     this.time = time;
-    this.due = time.gate();
+    this.task = new PeriodicTask(time, "record the open runs", LOOK_EVERY, this::lookAfterDelay);
   }
 
   /** Compares the catalog with Temporal regularly, and soon after a run has ended. */
-  void keep(BooleanSupplier isClosed) {
-    try {
-      while (!isClosed.getAsBoolean()) {
-        look();
-        if (due.await(LOOK_EVERY)) time.sleep(END_DELAY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  PeriodicTask start() {
+    return task.startNow();
   }
 
-  void look() throws InterruptedException {
+  private void lookAfterDelay() throws RefusedException, IOException, InterruptedException {
+    time.sleep(END_DELAY);
+    look();
+  }
+
+  void look() throws RefusedException, IOException, InterruptedException {
     try {
       // First, so that a restarted run does not meet the reservations of its lost children.
       runs.releaseOrphans();
@@ -81,7 +79,7 @@ final class RunKeeper extends WorkerInterceptorBase {
       if (isBehind.getAndSet(false)) runs.recordAll();
     } catch (RefusedException | IOException | RuntimeException e) {
       isBehind.set(true);
-      LOG.debug("could not compare the open runs with the catalog: {}", e.getMessage());
+      throw e;
     }
   }
 
@@ -154,7 +152,7 @@ final class RunKeeper extends WorkerInterceptorBase {
           return super.execute(input);
         } finally {
           // Only a hint, which the run does not depend on. A replay may give it again.
-          if (!isChild) due.open();
+          if (!isChild) task.wake();
         }
       }
     };

@@ -32,6 +32,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -526,6 +527,15 @@ public final class Runs implements AutoCloseable {
     return called(
         "checking what %s is waiting for".formatted(run.workflowId()),
         () -> new RunWaits(temporal, namespace).of(found.get()));
+  }
+
+  /** The open child runs of a run, in the order in which they started. */
+  public List<RunKey> children(RunKey run) throws UnreachableException {
+    return latest(run.workflowId(), run.runId()).stream()
+        .flatMap(found -> found.described().getPendingChildrenList().stream())
+        .sorted(Comparator.comparingLong(child -> child.getInitiatedId()))
+        .map(child -> new RunKey(child.getWorkflowId(), ""))
+        .toList();
   }
 
   /**

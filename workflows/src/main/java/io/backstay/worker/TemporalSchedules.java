@@ -177,12 +177,22 @@ public final class TemporalSchedules {
               .setMaximumPageSize(PAGE)
               .setNextPageToken(page)
               .build();
-      ListSchedulesResponse answer = asked("list schedules", stub -> stub.listSchedules(wanted));
+      ListSchedulesResponse answer = asked("list schedules", stub -> list(stub, wanted));
       for (ScheduleListEntry one : answer.getSchedulesList())
         if (ScheduleForm.isOf(namespace.group(), one.getMemo())) names.add(one.getScheduleId());
       page = answer.getNextPageToken();
     } while (!page.isEmpty());
     return names;
+  }
+
+  private static ListSchedulesResponse list(
+      WorkflowServiceBlockingStub stub, ListSchedulesRequest request) {
+    try {
+      return stub.listSchedules(request);
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() != Status.Code.UNIMPLEMENTED) throw e;
+      return ListSchedulesResponse.getDefaultInstance(); // The demo's test server has no schedules.
+    }
   }
 
   /** The schedule with that name, even if another program created it. */

@@ -56,7 +56,7 @@ final class DrainSteps {
   static void tell(RunSteps steps, DrainPlan plan, long epoch, Signed signed, String step) {
     ProtectionRecord record = plan.record();
     for (String server : record.archiveAndStorage(record.primary()).reversed())
-      steps.tell(
+      steps.tellIfKnown(
           server,
           step + "/" + server,
           epoch,

@@ -52,11 +52,12 @@ public interface RestoreMachine extends Run {
     /** Names everything that an approval permits. */
     @Override
     public String summary() {
-      return "restore of the VM %s %s on %s%s%s"
+      return "restore of the VM %s %s on %s%s%s%s"
           .formatted(
               order.prefix(),
               order.name().map("as %s"::formatted).orElse("in place"),
               order.storage(),
+              order.devices().isEmpty() ? "" : " to " + String.join(", ", order.devices().values()),
               order.lost().map(", because %s is lost"::formatted).orElse(""),
               order.approved().isEmpty() ? "" : ", with " + String.join(", ", order.approved()));
     }

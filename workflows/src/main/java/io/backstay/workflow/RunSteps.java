@@ -421,6 +421,19 @@ final class RunSteps {
         WorkResult.VolumeSet.class);
   }
 
+  /**
+   * Like {@link #tell(String, String, long, Signed, String)}, but skips a server that has lost the
+   * volume. That server gets the current record when the volume is restored.
+   */
+  void tellIfKnown(String server, String step, long epoch, Signed record, String what) {
+    try {
+      tell(server, step, epoch, record, what);
+    } catch (ApplicationFailure e) {
+      if (!RefusalFailure.isOf(e, RefusalCode.UNKNOWN_VOLUME)) throw e;
+      notes().did("%s has lost the volume, and gets its record with the restore".formatted(server));
+    }
+  }
+
   /** Compares two storage servers' data while clients write to both (rule R8). */
   Compared compare(Twins twins) {
     String comparing =

@@ -27,7 +27,7 @@ class MachineChangesTest {
   private static final String UUID = "be1293b6-bb1d-4feb-912d-2115ec49db1e";
   private static final String OTHER = "00000000-bb1d-4feb-912d-2115ec49db1e";
   private static final Reply.Machines EMPTY =
-      new Reply.Machines(List.of(), List.of(), Optional.empty(), true, List.of());
+      new Reply.Machines(List.of(), List.of(), Optional.empty(), true, List.of(), Map.of());
 
   private final Map<String, ProtectionRecord> volumes =
       new TreeMap<>(Map.of("web-definition", record("definition"), "web-vda", record("vda")));
@@ -89,7 +89,8 @@ class MachineChangesTest {
             List.of(),
             Optional.empty(),
             Optional.empty());
-    return new Reply.Machines(List.of(machine), List.of(), Optional.empty(), true, List.of());
+    return new Reply.Machines(
+        List.of(machine), List.of(), Optional.empty(), true, List.of(), Map.of());
   }
 
   private List<String> changes(Map<String, Reply.Machines> heard) {

@@ -96,6 +96,19 @@ class DrainRunsIT {
   }
 
   @Test
+  void aVolumeIsMovedOffADeadArchiveAlthoughItsSourceIsLostToo() throws Exception {
+    group.servers.protect(record("log0").withArchive("a1"));
+    group.servers.loseSource("log0");
+    group.servers.stop("a0");
+
+    Drain.Result result =
+        group.completed(group.runs.start(new Drain.Input("a0", null, true)), Drain.Result.class);
+
+    assertThat(result.failed()).doesNotContainKey("log0");
+    assertThat(group.servers.recordAt("c0", "log0").orElseThrow().copies()).containsExactly("a1");
+  }
+
+  @Test
   void anotherProxyTakesOver() throws Exception {
     group.servers.add("p1", Role.PROXY);
     Drain.Result result = drain("p0", null);

@@ -1,6 +1,7 @@
 package io.backstay.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationKind;
@@ -8,6 +9,7 @@ import io.backstay.model.OperationReport.State;
 import io.backstay.model.Reservation;
 import io.backstay.wire.Command;
 import io.backstay.wire.Servers;
+import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.FullBackup;
 import io.backstay.workflow.Restore;
 import io.backstay.workflow.RunInput;
@@ -140,7 +142,7 @@ class OpenRunsIT {
     keeper.look();
     group.servers.stop("c0");
     Started started = group.begin(BACKUP);
-    keeper.look();
+    assertThatThrownBy(keeper::look).isInstanceOf(UnreachableException.class);
     group.servers.restart("c0");
 
     keeper.look();

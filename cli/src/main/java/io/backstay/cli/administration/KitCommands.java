@@ -6,7 +6,12 @@ import io.backstay.cli.command.PassphraseOption;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.StoreOptions;
+import io.backstay.client.connection.Failure;
+import io.backstay.device.PathHandle;
+import io.backstay.device.SmallFile;
 import io.backstay.host.LocalGroup;
+import io.backstay.host.bucket.BucketFiles;
+import io.backstay.host.bucket.BucketSetup;
 import io.backstay.host.bucket.LoneBucket;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFiles;
@@ -25,26 +30,23 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
 import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** {@code kit write | restore}. */
+/** {@code kit write | passphrase | restore}. */
 @Command(
     name = "kit",
     description =
@@ -56,19 +58,37 @@ import picocli.CommandLine.Parameters;
       "  backstay kit restore backstay.kit"
     })
 public final class KitCommands {
-  private static final FileAttribute<Set<PosixFilePermission>> OWNER_ONLY =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-
   private KitCommands() {}
 
   public static CommandLine of(Shell shell) {
     return new CommandLine(new KitCommands())
         .addSubcommand(new Write().in(shell))
+        .addSubcommand(new ChangePassphrase().in(shell))
         .addSubcommand(new Restore().in(shell));
   }
 
   abstract static class Kit extends ShellCommand {
     @Mixin PassphraseOption passphrase;
+
+    /**
+     * A kit from another host would be unusable, and would replace the valid one at its archives.
+     */
+    void requireFirstHost(String attempted, String subcommand)
+        throws IOException, RefusedException {
+      GroupFile here = shell.localGroup().read();
+      if (here.isOfFirstHost()) return;
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the group's keys are stored only on the first host")
+              .attempted(attempted)
+              .next("ssh %s backstay kit %s".formatted(here.catalog().host(), subcommand)));
+    }
+
+    /** Returns the archives of this host that received the kit. */
+    List<String> store(KitKey key, byte[] kit) throws IOException {
+      // Store the key first: the supervisor overwrites any kit that does not match the stored key.
+      key.write(shell.layout().directory());
+      return new KitCopies(shell.layout(), shell.time()).write(kit);
+    }
   }
 
   /**
@@ -89,8 +109,7 @@ public final class KitCommands {
   @Command(
       name = "write",
       description =
-          "Write the recovery kit. The archives store copies with this passphrase and get a"
-              + " new copy whenever the group changes.",
+          "Write the recovery kit. The first time, you choose its passphrase; later, you must enter the same one. The archives store copies with this passphrase and get a new copy whenever the group changes.",
       footer = "  backstay kit write /media/usb/backstay.kit")
   static final class Write extends Kit {
     @Parameters(paramLabel = "FILE", description = "The file to write.")
@@ -98,34 +117,23 @@ public final class KitCommands {
 
     @Override
     public Integer call() throws Exception {
-      GroupFile here = shell.localGroup().read();
-      // Only the first host can write a usable kit. A kit from another host would overwrite the
-      // valid one at the local archives.
-      if (!here.isOfFirstHost())
-        throw new RefusedException(
-            Refusal.of(
-                    RefusalCode.WRONG_STATE, "the group's keys are stored only on the first host")
-                .attempted("write a recovery kit")
-                .next("ssh %s backstay kit write FILE".formatted(here.catalog().host())));
+      requireFirstHost("write a recovery kit", "write FILE");
       if (Files.exists(file))
         throw new RefusedException(
             Refusal.of(RefusalCode.NOT_EMPTY, "%s exists".formatted(file))
                 .attempted("write a recovery kit")
                 .next("choose a new file name; the older kit remains usable"));
       Path group = shell.layout().directory();
-      KitKey key = KitKey.of(passphrase.readNew(shell, "write " + file), shell.time().random());
+      KitKey key = passphrase.groupKey(shell, "write " + file);
       RecoveryKit kit = RecoveryKit.of(group, shell.time().now());
       byte[] content = kit.encrypted(key, shell.time().random());
-      // Open the file only once: if another user owns the directory, the file could be swapped for
-      // a link at any moment.
-      var how =
-          Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-      try (var out = Channels.newOutputStream(Files.newByteChannel(file, how, OWNER_ONLY))) {
-        out.write(content);
+      try (PathHandle directory = PathHandle.directory(file.toAbsolutePath().getParent());
+          FileChannel out = directory.createFile(file.getFileName().toString())) {
+        Channels.newOutputStream(out).write(content);
+        out.force(true);
+        directory.sync();
       }
-      // Store the key first: the supervisor overwrites any kit that does not match the stored key.
-      key.write(group);
-      List<String> archives = new KitCopies(shell.layout(), shell.time()).write(content);
+      List<String> archives = store(key, content);
       Answer answer = new Answer(file.toString(), kit.files().size(), archives, null, List.of());
       shell.output().object(answer, () -> text(answer));
       return 0;
@@ -138,6 +146,49 @@ public final class KitCommands {
       return answer.archives().isEmpty()
           ? kit
           : kit + "\ncopies: on the disks of " + String.join(", ", answer.archives());
+    }
+  }
+
+  /**
+   * @param archives the archives of this host whose kit has the new passphrase
+   * @param buckets the buckets that get a kit with the new passphrase
+   */
+  record PassphraseChanged(List<String> archives, List<String> buckets) {}
+
+  @Command(
+      name = "passphrase",
+      description =
+          "Set a new passphrase for the recovery kit. The copies on archives and in buckets are replaced. Kit files that you wrote earlier keep their old passphrase. You do not need the old passphrase.",
+      footer = "  backstay kit passphrase")
+  static final class ChangePassphrase extends Kit {
+    @Override
+    public Integer call() throws Exception {
+      String attempted = "change the recovery kit's passphrase";
+      requireFirstHost(attempted, "passphrase");
+      List<String> buckets = new BucketFiles(shell.layout()).names();
+      Optional<BucketSetup> setup =
+          buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().buckets());
+      KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.time().random());
+      RecoveryKit kit = RecoveryKit.of(shell.layout().directory(), shell.time().now());
+      List<String> archives = store(key, kit.encrypted(key, shell.time().random()));
+      Map<String, String> missed = setup.isPresent() ? setup.get().share() : Map.of();
+      missed.forEach((archive, why) ->
+          shell.note(
+              "%s gets the new kit within an hour of its return: %s".formatted(archive, why)));
+      print(new PassphraseChanged(archives, buckets), ChangePassphrase::text);
+      return missed.isEmpty() ? 0 : Failure.EXIT_PARTIAL;
+    }
+
+    private static String text(PassphraseChanged changed) {
+      List<String> lines =
+          new ArrayList<>(
+              List.of("the passphrase was changed; existing kit files keep the old one"));
+      for (String bucket : changed.buckets())
+        lines.add(
+            "keep the old passphrase until this succeeds (with each disk, if you rotate them): backstay bucket check "
+                + bucket);
+      lines.add("next: backstay kit write FILE");
+      return String.join(System.lineSeparator(), lines);
     }
   }
 
@@ -282,7 +333,7 @@ public final class KitCommands {
       Optional<RefusedException> refused = Optional.empty();
       for (Path one : files) {
         try {
-          byte[] content = Files.readAllBytes(one);
+          byte[] content = SmallFile.read(one.equals(file) ? one.toRealPath() : one);
           KitKey key = RecoveryKit.key(content, typed);
           Opened candidate =
               new Opened(

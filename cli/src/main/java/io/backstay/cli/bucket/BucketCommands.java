@@ -9,11 +9,8 @@ import io.backstay.client.connection.Partial;
 import io.backstay.client.status.BucketStatus;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.bucket.BucketSetup;
-import io.backstay.host.kit.KitKey;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.BucketFacts;
 import io.backstay.workflow.Span;
@@ -85,7 +82,7 @@ public final class BucketCommands {
   @Command(
       name = "add",
       description = {
-        "Add a bucket, after testing it from each archive. The S3 bucket or the directory must exist. Run this on the first host. Repeat it to change the credentials, the lock or the archives.",
+        "Add a bucket, after testing it from each archive. The S3 bucket or the directory must exist. Run this on the first host. Repeat it to change the credentials, the lock or the archives, to follow a bucket to a new address, or to prepare another disk for rotation.",
         "",
         "The bucket gets its own encryption key, which is stored in the recovery kit, and the kit is stored in the bucket. The command therefore asks for the kit's passphrase, or sets one. Without that passphrase, nobody can restore from the bucket."
       },
@@ -127,7 +124,7 @@ public final class BucketCommands {
             "temporary credentials would expire; the archives need an access key without a session token");
       var wanted = new BucketSetup.Wanted(name, address, credentials, locked, archives);
       return confirm(
-          setup.add(wanted, kitKey()),
+          setup.add(wanted, passphrase.groupKey(shell, "add the bucket " + name)),
           "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
               .formatted(name));
     }
@@ -138,22 +135,6 @@ public final class BucketCommands {
       Duration lock = Span.parse(text);
       if (lock.compareTo(BucketFacts.CHECK_EVERY.multipliedBy(2)) >= 0) return lock;
       throw new IllegalArgumentException("--lock %s: a lock must last at least 2d".formatted(text));
-    }
-
-    /** Asking for a passphrase that is already set proves that somebody still knows it. */
-    private KitKey kitKey() throws IOException, RefusedException {
-      String attempted = "add the bucket " + name;
-      Optional<KitKey> present =
-          KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase);
-      if (present.isEmpty())
-        return KitKey.of(passphrase.readNewTwice(shell, attempted), shell.time().random());
-      if (present.get().isFrom(passphrase.read(shell, attempted))) return present.get();
-      throw new RefusedException(
-          Refusal.of(
-                  RefusalCode.NOT_AUTHORISED,
-                  "this is not the passphrase of the group's recovery kit")
-              .attempted(attempted)
-              .next("try again, or set a new passphrase: backstay kit write FILE"));
     }
   }
 

@@ -1,6 +1,9 @@
 package io.backstay.cli.command;
 
+import io.backstay.host.group.KitCopies;
+import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.Passphrase;
+import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -9,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -30,7 +34,7 @@ public final class PassphraseOption {
   }
 
   /** Reads a passphrase that the user is choosing now, and refuses a weak one. */
-  public char[] readNew(Shell shell, String attempted) throws IOException, RefusedException {
+  private char[] readNew(Shell shell, String attempted) throws IOException, RefusedException {
     char[] chosen = read(shell, attempted);
     Optional<String> weakness = Passphrase.weakness(chosen);
     if (weakness.isPresent())
@@ -41,13 +45,37 @@ public final class PassphraseOption {
     return chosen;
   }
 
-  /** Like {@link #readNew}, but a typed passphrase must be repeated. */
+  /** Reads a new passphrase, and refuses a weak one. A typed one must be repeated. */
   public char[] readNewTwice(Shell shell, String attempted) throws IOException, RefusedException {
     char[] chosen = readNew(shell, attempted);
     if (file != null || Arrays.equals(chosen, prompt(shell, "Repeat the passphrase: ", attempted)))
       return chosen;
     throw new RefusedException(
         Refusal.of(RefusalCode.BAD_INPUT, "the two passphrases differ").attempted(attempted));
+  }
+
+  /**
+   * The key for the group's recovery kits. If a passphrase is set, the user must know it, so that a
+   * typo cannot replace it. Otherwise, the user chooses one.
+   */
+  public KitKey groupKey(Shell shell, String attempted) throws IOException, RefusedException {
+    Optional<KitKey> stored = KitKey.read(shell.layout().directory());
+    List<byte[]> kits = stored.isPresent() ? List.of() : KitCopies.withPassphrase(shell.layout());
+    if (stored.filter(KitKey::hasPassphrase).isEmpty() && kits.isEmpty())
+      return KitKey.of(readNewTwice(shell, attempted), shell.time().random());
+    char[] typed = read(shell, attempted);
+    if (stored.isPresent() && stored.get().isFrom(typed)) return stored.get();
+    // Without the stored key, only the kits show whether the passphrase is right.
+    for (byte[] kit : kits) {
+      KitKey key = RecoveryKit.key(kit, typed);
+      if (RecoveryKit.opens(key, kit)) return key;
+    }
+    throw new RefusedException(
+        Refusal.of(
+                RefusalCode.NOT_AUTHORISED,
+                "this is not the passphrase of the group's recovery kit")
+            .attempted(attempted)
+            .next("try again, or set a new passphrase: backstay kit passphrase"));
   }
 
   private static char[] prompt(Shell shell, String question, String attempted)

@@ -11,9 +11,12 @@ import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.ServerPool;
 import io.backstay.diagnosis.Step.Disk.Verb;
 import io.backstay.model.PoolNames;
+import io.backstay.model.Refusal;
+import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.wire.PoolFacts;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
@@ -97,10 +100,18 @@ public final class DiskCommands {
               + " 'disk drain'. Exit code 9: some files are unreadable.",
       footer = "  backstay disk fail a0 /mnt/d3")
   static final class Fail extends Change {
+    /** The archive needs a moment to notice that a disk was just removed. */
+    private static final Duration DETECTION_DELAY = Duration.ofSeconds(5);
+
     @Option(
         names = "--accept-loss",
         description = "Give up the disk even if files become unreadable without it.")
     private boolean acceptLoss;
+
+    @Option(
+        names = "--healthy",
+        description = "Give up the disk although it works. Needed with --yes.")
+    private boolean mayBeHealthy;
 
     @Option(names = "--yes", description = "Do not ask for confirmation.")
     private boolean yes;
@@ -110,7 +121,20 @@ public final class DiskCommands {
       PoolClient client = shell.client().pools();
       String disk = PoolNames.disk(path);
       client.requireOperator();
-      String kind = isHealthy(client.facts(archive), disk) ? "healthy disk" : "disk";
+      boolean isHealthy = isHealthy(client.facts(archive), disk);
+      if (isHealthy && yes && !mayBeHealthy) {
+        shell.time().sleep(DETECTION_DELAY);
+        isHealthy = isHealthy(client.facts(archive), disk);
+      }
+      if (isHealthy && yes && !mayBeHealthy)
+        throw new RefusedException(
+            Refusal.of(RefusalCode.WRONG_STATE, "the disk at %s is healthy".formatted(disk))
+                .attempted("give up %s of %s".formatted(disk, archive))
+                .found(
+                    "if another disk was mounted there before, that one has already been given up")
+                .next(
+                    "to remove a working disk, use 'backstay disk drain'; to give it up anyway, add --healthy"));
+      String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes)
         new Confirmation(shell)

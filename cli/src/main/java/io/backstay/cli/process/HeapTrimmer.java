@@ -1,5 +1,6 @@
 package io.backstay.cli.process;
 
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import java.time.Duration;
 
@@ -21,28 +22,26 @@ final class HeapTrimmer {
   private static final Duration LARGE_EVERY = Duration.ofMinutes(5);
 
   private final Time time;
+  private long trimmedBytes;
+  private long trimmedNanos;
 
   HeapTrimmer(Time time) {
     this.time = time;
   }
 
   /** Runs until the process exits. */
-  void run() {
+  void start() {
+    trimmedNanos = time.nanos();
+    new PeriodicTask(time, "trim the heap", LOOK_EVERY, this::trimIfDue).start();
+  }
+
+  private void trimIfDue() {
     Runtime runtime = Runtime.getRuntime();
-    long trimmedBytes = 0;
-    long trimmedNanos = time.nanos();
-    try {
-      while (true) {
-        time.sleep(LOOK_EVERY);
-        Duration since = Duration.ofNanos(time.nanos() - trimmedNanos);
-        if (!isDue(runtime.totalMemory(), trimmedBytes, since)) continue;
-        runtime.gc();
-        trimmedBytes = runtime.totalMemory();
-        trimmedNanos = time.nanos();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    Duration since = Duration.ofNanos(time.nanos() - trimmedNanos);
+    if (!isDue(runtime.totalMemory(), trimmedBytes, since)) return;
+    runtime.gc();
+    trimmedBytes = runtime.totalMemory();
+    trimmedNanos = time.nanos();
   }
 
   /**

@@ -36,7 +36,9 @@ import io.backstay.seam.BufferPool;
 import io.backstay.seam.Devices;
 import io.backstay.seam.Directory;
 import io.backstay.seam.ErasureCode;
+import io.backstay.seam.MonitoredTime;
 import io.backstay.seam.Mounts;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.GivenCommands;
 import io.backstay.server.PathUses;
@@ -77,7 +79,7 @@ public final class RoleProcess {
   public RoleProcess(ServerConfig config, Optional<SimulatedFailures> failures, Time time) {
     this.config = config;
     this.failures = failures.map(all -> new OwnFailures(config.name(), all, time));
-    this.time = time;
+    this.time = new MonitoredTime(time);
   }
 
   /** Serves until the process receives SIGTERM. */
@@ -96,12 +98,14 @@ public final class RoleProcess {
         process.show(commandLog());
         Layout.ofServer(config.directory())
             .ifPresent(group -> process.showCrashes(() -> new CrashLog(group).all(time.now())));
-        time.fork("heap", new HeapTrimmer(time)::run);
+        new HeapTrimmer(time).start();
         Directory state = directory.child(config.role().word());
         directory.sync(); // Otherwise a power failure could lose the new directory.
         process.serve(role(process, state));
         if (config.role() != Role.STORAGE)
-          time.fork("own directory", () -> stopIfReplaced(disk, process));
+          new PeriodicTask(
+                  time, "check its directory", LOOK_EVERY, () -> stopIfReplaced(disk, process))
+              .start();
         process.awaitStop();
       }
     }
@@ -114,15 +118,10 @@ public final class RoleProcess {
    */
   private void stopIfReplaced(FileDirectory disk, ServerProcess process) {
     try {
-      while (true) {
-        time.sleep(LOOK_EVERY);
-        disk.requireSame();
-      }
+      disk.requireSame();
     } catch (IOException e) {
       LOG.error("{} stops: {}", config.name(), e.toString());
       process.close();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 
@@ -198,9 +197,7 @@ public final class RoleProcess {
     LinuxMounts real = new LinuxMounts(tools());
     Mounts mounts = failures.map(injected -> injected.over(real.withStandIns())).orElse(real);
     PooledArchive pooled = new PooledArchive(own, mounts, code, archive, process::stopFor);
-    // On a hanging disk, a virtual thread would block one of the few carrier threads.
-    time.forkPlatform(
-        "kit copies", new KitsOnDisks(process.directory(), pooled::pool, mounts, time)::run);
+    new KitsOnDisks(process.directory(), pooled::pool, mounts, time).start();
     return pooled;
   }
 

@@ -21,11 +21,14 @@ import io.backstay.host.supervisor.LostCatalog;
 import io.backstay.host.supervisor.Supervisor;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
+import io.backstay.seam.PeriodicTask;
+import io.backstay.seam.Time;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.Function;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -164,9 +167,9 @@ public final class ServerCommands {
       OwnDirectory.require(shell.layout().directory());
       LogSetup.asServer(Optional.of(shell.layout().log("supervisor").toString()));
       Layout layout = shell.layout();
-      HostReporter reporter =
-          new HostReporter(
-              layout, GroupFile.read(layout), shell.isDefaultDirectory(), shell.time());
+      GroupFile group = GroupFile.read(layout);
+      Function<Time, PeriodicTask> reporter =
+          time -> new HostReporter(layout, group, shell.isDefaultDirectory(), time).start();
       new Supervisor(layout, reporter, shell.launch(), onlyWhile, shell.time()).run();
       return 0;
     }

@@ -9,6 +9,7 @@ import io.backstay.model.ActiveHost;
 import io.backstay.model.GivenCommand;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.CommandRights;
 import io.backstay.server.GivenCommands;
@@ -17,6 +18,7 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.DiskFacts;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -79,7 +81,7 @@ final class WorkerService implements RoleService {
                         .formatted(config.name())));
     assignment = assignment(temporal);
     process.workFor(assignment.generation());
-    time.fork("follow Temporal", () -> time.repeat(LOOK_EVERY, () -> stopIfMoved(temporal)));
+    new PeriodicTask(time, "follow Temporal", LOOK_EVERY, () -> stopIfMoved(temporal)).start();
     if (assignment.mismatch().isPresent()) {
       LOG.error("{}", assignment.mismatch().get());
       return;
@@ -100,6 +102,14 @@ final class WorkerService implements RoleService {
                     .webOrigin()
                     .filter(_ -> assignment.isHere())
                     .map(origin -> new TemporalLinks(origin, temporal.namespace()))));
+  }
+
+  private boolean isDiskFull() {
+    try {
+      return process.directory().usableBytes() < DiskFacts.TEMPORAL_BYTES_MIN;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   private Assignment assignment(ServerConfig.Temporal temporal) {
@@ -181,7 +191,8 @@ final class WorkerService implements RoleService {
           worker.map(BackstayWorker::stuck).orElse(List.of()),
           worker.filter(BackstayWorker::reachesTemporal).isEmpty(),
           worker.flatMap(BackstayWorker::newCopies),
-          Optional.of(assignment.generation()).filter(generation -> generation > 0));
+          Optional.of(assignment.generation()).filter(generation -> generation > 0),
+          isDiskFull());
     throw new RefusedException(
         RefusalCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
   }

@@ -14,7 +14,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -31,6 +33,7 @@ import picocli.CommandLine.Parameters;
     footer = {
       "  backstay vm restore web --as web-test --start",
       "  backstay vm restore web --in-place --at '2026-11-21 08:00'",
+      "  backstay vm restore db --in-place --device vdb=/dev/vg/db-new",
       "  backstay vm restore web --on h2 --lost h1 --start"
     })
 final class RestoreMachineCommand extends ShellCommand {
@@ -91,6 +94,20 @@ final class RestoreMachineCommand extends ShellCommand {
   private List<String> without = List.of();
 
   @Option(
+      names = "--format",
+      paramLabel = "FORMAT",
+      description =
+          "Format of the new disk files: raw or qcow2. Default: qcow2 if the disk had that format, otherwise raw. A qcow2 file is converted from a raw copy, which takes longer and needs temporary space.")
+  private String format;
+
+  @Option(
+      names = "--device",
+      paramLabel = "TARGET=PATH",
+      description =
+          "Restore a disk to an empty block device instead of a file, such as vdb=/dev/vg/data. Repeat it for other disks.")
+  private Map<String, String> devices = new TreeMap<>();
+
+  @Option(
       names = "--start",
       description = "Start the VM immediately. Its data is copied while it runs.")
   private boolean starts;
@@ -123,7 +140,9 @@ final class RestoreMachineCommand extends ShellCommand {
             Optional.ofNullable(directory)
                 .map(path -> path.toAbsolutePath().normalize().toString()),
             starts,
-            without);
+            without,
+            Optional.ofNullable(format),
+            devices);
     MachineRestore.Prepared prepared = shell.client().machines().previewRestore(request);
     if (dryRun) {
       MachinePreview preview =

@@ -248,7 +248,7 @@ class ConsoleRunsIT {
             "{\"action\":\"restore\",\"gid\":0,\"to\":\"/etc/passwd\",\"overwrite\":true}");
 
     assertThat(started.json().path("target").asText())
-        .matches("h2:/restores/vol0-gid0-\\d{8}T\\d{6}Z.img");
+        .matches("h2:/restores/vol0-gid0-\\d{8}T\\d{6}Z.temporary.img");
     assertThat(runs.open("console/vol0/restore").orElseThrow().input().orElseThrow())
         .isInstanceOfSatisfying(
             Restore.Input.class,

@@ -64,7 +64,7 @@ class CrashLoopsTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            new Stability(crashes, List.of(delayed), 96 << 20),
+            new Stability(crashes, List.of(delayed), List.of(), 96 << 20),
             Optional.empty()));
   }
 

@@ -344,6 +344,7 @@ class SurveyIT {
             new Stability(
                 List.of(new Crashes("p0", 9, SINCE, SINCE, Crashes.Cause.SIGNAL, "")),
                 List.of(),
+                List.of(),
                 0),
             Optional.empty());
     Servers servers =

@@ -34,6 +34,11 @@ public record WaitingFor(String text, String cause) {
     return of(server, UnreachableException.reasonOf(failure), "");
   }
 
+  /** The same reason, attributed to a child run. */
+  public WaitingFor in(String workflowId) {
+    return new WaitingFor("%s (in run %s)".formatted(text, workflowId), cause);
+  }
+
   private static WaitingFor of(String subject, String cause, String more) {
     String line = cause.replaceAll("\\s*\\R\\s*", " ").strip();
     return new WaitingFor("%s: %s%s".formatted(subject, line, more), cause);

@@ -27,6 +27,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -149,7 +150,8 @@ public record ConsoleClient(Connection connection) {
   }
 
   /**
-   * Revokes one pass by its id, or all passes with a name. Takes effect within a minute.
+   * Revokes one pass by its id, or all passes and unopened links with a name. Takes effect within a
+   * minute.
    *
    * @throws RefusedException {@code not-found} if no pass has this name
    */
@@ -159,12 +161,16 @@ public record ConsoleClient(Connection connection) {
         list().stream()
             .filter(pass -> pass.id().equals(idOrName) || pass.name().equals(idOrName))
             .toList();
+    // The catalog does not know the links that have not been opened.
+    Set<String> revoked = new LinkedHashSet<>(List.of(idOrName));
+    passes.forEach(pass -> revoked.add(pass.id()));
+    for (String id : revoked)
+      connection.servers().tell(Servers.CATALOG, new Command.RevokePasses(Optional.of(id)));
     if (passes.isEmpty() && !Pass.isId(idOrName))
       throw new RefusedException(
           Refusal.of(RefusalCode.NOT_FOUND, "there is no pass '%s'".formatted(idOrName))
+              .found("none with this name is in use; any unopened links for it were revoked")
               .next("to see all passes: backstay console list"));
-    for (String id : passes.isEmpty() ? List.of(idOrName) : passes.stream().map(Pass::id).toList())
-      connection.servers().tell(Servers.CATALOG, new Command.RevokePasses(Optional.of(id)));
     return new Revoked(passes);
   }
 

@@ -16,6 +16,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Reservation;
 import io.backstay.model.RunAction;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.Work;
 import io.backstay.policy.ArchiveChoice;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -200,8 +201,12 @@ public record RunStarter(
     String root =
         connection.servers().ask(point.archive(), find, Reply.RestoreRoot.class).directory();
     String name =
-        "%s-gid%d-%s.img"
-            .formatted(point.volume(), point.gid(), MOMENT.format(connection.time().now()));
+        "%s-gid%d-%s%s"
+            .formatted(
+                point.volume(),
+                point.gid(),
+                MOMENT.format(connection.time().now()),
+                Work.Restore.TEMPORARY_SUFFIX);
     Place target =
         new Place(
             view.server(point.archive()).map(ServerRecord::node),

@@ -1,5 +1,6 @@
 package io.backstay.client.file;
 
+import io.backstay.device.PathHandle;
 import io.backstay.files.FileEntry;
 import io.backstay.files.FileSink;
 import io.backstay.files.GuestPaths;
@@ -39,8 +40,12 @@ public final class Extraction implements FileSink, Closeable {
   /** Further files with several names become separate copies. */
   private static final int LINKED_MAX = 200_000;
 
+  /** Linux's limit for a path, less the work directory and the suffix of a repeated name. */
+  private static final int PATH_BYTES_MAX = 4000;
+
   private final Path target;
-  private final Path work;
+  private final PathHandle parent;
+  private final PathHandle work;
   private final Path top;
 
   /** Their times and permissions are set last, children first. */
@@ -49,11 +54,14 @@ public final class Extraction implements FileSink, Closeable {
   /** The first name of each file that has several, by inode. */
   private final Map<String, Path> linked = new HashMap<>();
 
-  /** Whether the content that arrives belongs to a hard link, which already has it. */
-  private boolean isLinked;
+  /**
+   * Whether the content that arrives belongs to a skipped file, or to a link that already has it.
+   */
+  private boolean isDiscarding;
 
   private Optional<Writing> writing = Optional.empty();
   private Optional<String> renamed = Optional.empty();
+  private Optional<String> skipped = Optional.empty();
   private long files;
   private long bytes;
 
@@ -61,10 +69,11 @@ public final class Extraction implements FileSink, Closeable {
 
   private record Writing(SparseFile file, Path path, Attributes attributes) {}
 
-  private Extraction(Path target, Path work) {
+  private Extraction(Path target, PathHandle parent, PathHandle work) {
     this.target = target;
+    this.parent = parent;
     this.work = work;
-    this.top = work.resolve("copy");
+    this.top = work.path().resolve("copy");
   }
 
   /**
@@ -79,8 +88,13 @@ public final class Extraction implements FileSink, Closeable {
                   RefusalCode.ALREADY_EXISTS, "a file or directory with this name already exists")
               .attempted("copy a file to " + target)
               .next("choose another directory, or move %s elsewhere".formatted(target)));
-    Files.createDirectories(directory);
-    return new Extraction(target, Files.createTempDirectory(directory, ".backstay-"));
+    PathHandle parent = PathHandle.createDirectories(directory);
+    try {
+      return new Extraction(target, parent, parent.createPrivateChild(".backstay-"));
+    } catch (IOException e) {
+      parent.close();
+      throw e;
+    }
   }
 
   /** Only a URI can give a path arbitrary bytes, whatever the locale. */
@@ -99,6 +113,7 @@ public final class Extraction implements FileSink, Closeable {
   @Override
   public void begin(FileEntry entry, int mode) throws IOException {
     finishFile();
+    if (skip(entry)) return;
     Path path = place(entry.path());
     Attributes attributes = new Attributes(entry.modified(), mode);
     switch (entry.kind()) {
@@ -113,6 +128,13 @@ public final class Extraction implements FileSink, Closeable {
     }
   }
 
+  /** One user's deep tree must not keep the other files from being restored. */
+  private boolean skip(FileEntry entry) {
+    isDiscarding = GuestPaths.encode(entry.path()).length > PATH_BYTES_MAX;
+    if (isDiscarding && skipped.isEmpty()) skipped = Optional.of(GuestPaths.skipped(entry.path()));
+    return isDiscarding;
+  }
+
   private void link(FileEntry entry) throws IOException {
     Path link = Files.createSymbolicLink(unused(entry), local(entry.link().orElse("")));
     if (entry.modified().isPresent())
@@ -123,8 +145,9 @@ public final class Extraction implements FileSink, Closeable {
   @Override
   public void beginHardLink(FileEntry entry, int mode, String inode) throws IOException {
     finishFile();
-    isLinked = linked.containsKey(inode) && tryLink(unused(entry), linked.get(inode));
-    if (isLinked) {
+    if (skip(entry)) return;
+    isDiscarding = linked.containsKey(inode) && tryLink(unused(entry), linked.get(inode));
+    if (isDiscarding) {
       files++;
       bytes += entry.sizeBytes();
       return;
@@ -175,16 +198,16 @@ public final class Extraction implements FileSink, Closeable {
 
   @Override
   public void bytes(ByteBuffer data) throws IOException {
-    if (!isLinked) writing.orElseThrow().file().write(data);
+    if (!isDiscarding) writing.orElseThrow().file().write(data);
   }
 
   @Override
   public void zeroes(long lengthBytes) {
-    if (!isLinked) writing.orElseThrow().file().skip(lengthBytes);
+    if (!isDiscarding) writing.orElseThrow().file().skip(lengthBytes);
   }
 
   private void finishFile() throws IOException {
-    isLinked = false;
+    isDiscarding = false;
     if (writing.isEmpty()) return;
     try (SparseFile file = writing.get().file()) {
       file.finish();
@@ -212,6 +235,7 @@ public final class Extraction implements FileSink, Closeable {
     directories.clear();
     linked.clear();
     renamed = Optional.empty();
+    skipped = Optional.empty();
     files = 0;
     bytes = 0;
   }
@@ -223,7 +247,7 @@ public final class Extraction implements FileSink, Closeable {
 
   /** Gives the copy its name, which shows whether there was a problem. */
   public Copied finish(Optional<String> reported) throws IOException {
-    Optional<String> problem = reported.or(() -> renamed);
+    Optional<String> problem = reported.or(() -> skipped).or(() -> renamed);
     finishFile();
     if (!Files.exists(top, LinkOption.NOFOLLOW_LINKS))
       throw new IOException("nothing could be read" + problem.map(": %s"::formatted).orElse(""));
@@ -231,20 +255,25 @@ public final class Extraction implements FileSink, Closeable {
     for (var directory : directories.descendingMap().entrySet())
       apply(directory.getValue(), directory.getKey());
     Path to =
-        Files.move(
-            top,
-            problem.isEmpty()
-                ? target
-                : target.resolveSibling(local(target.getFileName() + INCOMPLETE)));
-    // A directory can only be moved while it is writable.
-    if (ofTop.isPresent()) apply(ofTop.get(), to);
+        problem.isEmpty()
+            ? target
+            : target.resolveSibling(local(target.getFileName() + INCOMPLETE));
+    // A directory can only be moved while it is writable. After the move, its name may be replaced.
+    try (PathHandle directory = ofTop.isPresent() ? work.child("copy") : null) {
+      Files.move(top, parent.path().resolve(to.getFileName()));
+      if (directory != null) apply(ofTop.get(), directory.path());
+    }
     return new Copied(to, files, bytes, problem);
   }
 
   @Override
   public void close() throws IOException {
     if (writing.isPresent()) writing.get().file().close();
-    delete(work);
+    try (parent;
+        work) {
+      delete(top);
+      parent.delete(Path.of(work.toString()).getFileName().toString());
+    }
   }
 
   private static void delete(Path tree) throws IOException {

@@ -3,6 +3,7 @@ package io.backstay.client.file;
 import io.backstay.client.connection.Connection;
 import io.backstay.client.point.ArchivePoints;
 import io.backstay.client.point.FoundPoint;
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
@@ -84,9 +85,10 @@ public final class FileClient {
             point.volume(), gid, pass, Wanted.LIST, partition, GuestPaths.normal(path), most);
     try (Incoming incoming = Incoming.open(servers, point.archive(), request)) {
       Message.FilesFound found = incoming.found();
-      List<FileEntry> entries = new ArrayList<>();
+      DirectoryListing entries = new DirectoryListing(Math.max(1, most));
       boolean more = incoming.list(entries, most);
-      return new Listing(found.partitions(), found.partition(), found.entry(), entries, more);
+      return new Listing(
+          found.partitions(), found.partition(), found.entry(), entries.entries(), more);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.backstay.client.file;
 
+import io.backstay.device.PathHandle;
 import io.backstay.files.FileEntry;
 import io.backstay.files.FileSink;
 import io.backstay.model.Refusal;
@@ -8,11 +9,10 @@ import io.backstay.model.RefusedException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 
@@ -28,15 +28,25 @@ public final class ImageFile implements Closeable {
   }
 
   private final Path path;
+  private final PathHandle directory;
   private final Path partial;
   private final Existing existing;
   private final SparseFile file;
+  private boolean isClosed;
 
   private ImageFile(Path path, Existing existing) throws IOException {
     this.path = path;
-    this.partial = partial(path);
     this.existing = existing;
-    this.file = new SparseFile(partial);
+    this.directory = PathHandle.directory(path.getParent());
+    this.partial = directory.path().resolve(partial(path).getFileName());
+    try {
+      this.file = new SparseFile(partial);
+    } catch (IOException e) {
+      directory.close();
+      throw e instanceof AccessDeniedException
+          ? new AccessDeniedException(partial(path).toString())
+          : e;
+    }
   }
 
   /**
@@ -103,10 +113,8 @@ public final class ImageFile implements Closeable {
     file.finish();
     file.sync();
     requireFree(path, existing);
-    Files.move(partial, path, StandardCopyOption.ATOMIC_MOVE);
-    try (FileChannel directory = FileChannel.open(path.getParent())) {
-      directory.force(true);
-    }
+    directory.rename(partial.getFileName().toString(), path.getFileName().toString());
+    directory.sync();
     return writer.received;
   }
 
@@ -148,8 +156,12 @@ public final class ImageFile implements Closeable {
 
   /** Deletes the file unless it is complete. Any thread may call this. */
   @Override
-  public void close() throws IOException {
-    file.close();
-    Files.deleteIfExists(partial);
+  public synchronized void close() throws IOException {
+    if (isClosed) return;
+    isClosed = true;
+    try (directory) {
+      file.close();
+      Files.deleteIfExists(partial);
+    }
   }
 }

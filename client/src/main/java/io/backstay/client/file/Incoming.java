@@ -1,5 +1,6 @@
 package io.backstay.client.file;
 
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileEntry;
 import io.backstay.files.FileSink;
 import io.backstay.files.GuestPaths;
@@ -52,15 +53,18 @@ final class Incoming implements Closeable {
     throw invalid(message.words());
   }
 
-  /** Adds up to {@code most} entries, and returns whether the directory has more. */
-  boolean list(List<FileEntry> into, int most)
+  /** Receives up to {@code most} entries, and returns whether the directory has more. */
+  boolean list(DirectoryListing into, int most)
       throws RefusedException, IOException, InterruptedException {
-    while (true) {
+    for (int count = 0; ; ) {
       switch (next()) {
-        case Message.FilesListed(List<FileEntry> some) when into.size() + some.size() <= most ->
-            into.addAll(some);
+        case Message.FilesListed(List<FileEntry> some) -> {
+          count += some.size();
+          if (count > most) throw invalid("too many entries");
+          some.forEach(into::add);
+        }
         case Message.FilesEnd(Optional<String> problem) -> {
-          return problem.isPresent();
+          return problem.isPresent() || into.hasMore();
         }
         case Message other -> throw invalid(other.words());
       }

@@ -102,7 +102,7 @@ public record MachineAddition(
     for (String storage : storages)
       warnings.addAll(
           connection.servers().ask(storage, include, Reply.MachineAccepted.class).warnings());
-    Hosts after = addVolumes(connection, follower, selection);
+    Hosts after = addVolumes(connection, follower, selection, storages);
     Added added = added(after, storages, selection, warnings);
     added.warnings().forEach(warn);
     if (wanted.isPresent()) {
@@ -178,11 +178,13 @@ public record MachineAddition(
   }
 
   /** A backup makes the same changes, so it completes them if this command is interrupted. */
-  private static Hosts addVolumes(Connection connection, Follower follower, String selection)
+  private static Hosts addVolumes(
+      Connection connection, Follower follower, String selection, List<String> storages)
       throws RefusedException, IOException, InterruptedException {
     for (int round = 0; ; round++) {
       CatalogView view = connection.servers().catalog();
       Hosts hosts = Hosts.ask(connection, view, view.servers(Role.STORAGE));
+      requireListed(hosts, storages);
       List<MachineChanges.Change> changes =
           new MachineChanges(view, hosts.heard())
               .next(Names.matching(selection).asMatchPredicate());
@@ -190,6 +192,19 @@ public record MachineAddition(
       for (MachineChanges.Change change : changes)
         follower.follow(new RunClient(connection).start(MachineRuns.of(change)));
     }
+  }
+
+  /** Without the listing, the command would report success although VMs were left out. */
+  private static void requireListed(Hosts hosts, List<String> storages) throws RefusedException {
+    for (String storage : storages)
+      if (!hosts.heard().containsKey(storage) || hosts.heard().get(storage).trouble().isPresent())
+        throw new RefusedException(
+            Refusal.of(
+                    RefusalCode.UNREACHABLE,
+                    "%s stopped responding while its virtual machines were being added"
+                        .formatted(storage))
+                .found("some disks may be missing, and no backup was started" + hosts.unknown())
+                .next("repeat the command; it adds only what is missing"));
   }
 
   private Added added(Hosts hosts, List<String> storages, String selection, List<String> warnings)

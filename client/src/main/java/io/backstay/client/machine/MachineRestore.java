@@ -24,6 +24,7 @@ import io.backstay.workflow.RestoreMachine;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -47,7 +48,9 @@ public record MachineRestore(
     Optional<String> archive,
     Optional<String> directory,
     boolean start,
-    List<String> without) {
+    List<String> without,
+    Optional<String> format,
+    Map<String, String> devices) {
   public MachineRestore {
     newName.ifPresent(name -> Names.requireNew("VM", name));
     if (newName.isPresent() && inPlace)
@@ -169,6 +172,8 @@ public record MachineRestore(
         .start(start)
         .lost(lost)
         .without(without)
+        .format(format)
+        .devices(devices)
         .build();
   }
 

@@ -1,6 +1,7 @@
 package io.backstay.client.recovery;
 
 import io.backstay.model.RefusedException;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.workflow.Recover;
 import java.io.IOException;
@@ -33,18 +34,18 @@ final class ApprovalSender implements AutoCloseable {
    */
   private final Map<String, Recover.Question> ungranted = new HashMap<>();
 
-  private final Thread thread;
+  private final PeriodicTask task;
 
   /**
    * @param agreed for each volume, the questions to approve
    */
   ApprovalSender(Time time, Calls calls, Map<String, Predicate<Recover.Question>> agreed) {
     this.calls = calls;
-    Time.Task round =
+    PeriodicTask.Body round =
         () -> {
           for (var one : agreed.entrySet()) approve(one.getKey(), one.getValue());
         };
-    thread = time.fork("approvals", () -> time.repeat(EVERY, round));
+    task = new PeriodicTask(time, "send approvals", EVERY, round).start();
   }
 
   /** Questions that the operator has not approved in advance are left for a person to answer. */
@@ -67,7 +68,7 @@ final class ApprovalSender implements AutoCloseable {
 
   @Override
   public void close() throws InterruptedException {
-    thread.interrupt();
-    thread.join();
+    task.cancel();
+    task.stopAndWait();
   }
 }

@@ -7,6 +7,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -20,6 +21,7 @@ import io.backstay.worker.Started;
 import io.backstay.workflow.RunStatus;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
@@ -32,6 +34,8 @@ import java.util.function.Consumer;
 final class RunFollower {
   private static final Duration AWAIT_AT_ONCE = Duration.ofSeconds(5);
   private static final Duration TRY_AGAIN_AFTER = Duration.ofSeconds(1);
+  private static final Duration CHECK_CHILDREN_EVERY = Duration.ofSeconds(5);
+  private static final int CHILDREN_MAX = 4;
   private static final WaitingFor A_WORKER = new WaitingFor("a worker", "no worker answers");
 
   private final Connection connection;
@@ -49,6 +53,8 @@ final class RunFollower {
   private volatile Optional<RunStatus> status = Optional.empty();
 
   private volatile Optional<WaitingFor> trouble = Optional.empty();
+  private Optional<WaitingFor> childTrouble = Optional.empty();
+  private Instant nextChildCheck = Instant.MIN;
 
   /**
    * @param progress called on another thread
@@ -68,20 +74,21 @@ final class RunFollower {
     if (started.how() == Started.How.STARTED) original = Optional.of(started.run().runId());
     // Use two threads: the worker knows the current step but may take many seconds to answer, while
     // the server knows the progress.
-    Thread asking = repeat("status of " + id, () -> ask(current.run()));
-    Thread locating =
-        time.fork("find Temporal", () -> time.repeat(AWAIT_AT_ONCE, this::readCatalog));
-    Thread watching = repeat("progress of " + id, () -> snapshot(id).ifPresent(progress));
+    PeriodicTask asking = repeat("get the status of " + id, () -> ask(current.run()));
+    PeriodicTask locating =
+        new PeriodicTask(time, "find Temporal", AWAIT_AT_ONCE, this::readCatalog).start();
+    PeriodicTask watching =
+        repeat("get the progress of " + id, () -> snapshot(id).ifPresent(progress));
     try {
       while (true) {
         Optional<Outcome> outcome = await();
         if (outcome.isPresent()) return outcome.get();
       }
     } finally {
-      asking.interrupt();
-      locating.interrupt();
-      watching.interrupt();
-      watching.join();
+      asking.cancel();
+      locating.cancel();
+      watching.cancel();
+      watching.stopAndWait();
     }
   }
 
@@ -141,26 +148,52 @@ final class RunFollower {
         .next("check the result with 'backstay status', or repeat the command");
   }
 
-  private Thread repeat(String what, Time.Task look) {
-    return time.fork(
-        what,
-        () -> {
-          try {
-            time.repeat(askEvery, look);
-          } catch (RejectedExecutionException e) {
-            // The run has finished, and the connection to Temporal may be closed.
-          }
-        });
+  private PeriodicTask repeat(String name, PeriodicTask.Body body) {
+    return new PeriodicTask(time, name, askEvery, body).start();
   }
 
-  private void ask(RunKey run) {
+  private void ask(RunKey run) throws InterruptedException {
     try {
       Optional<RunStatus> told = status(run);
       if (told.isPresent()) status = told;
-      trouble =
-          isToldByServer(told) ? Optional.empty() : trouble(told, connection.runs().waiting(run));
+      if (isToldByServer(told)) {
+        trouble = Optional.empty();
+        return;
+      }
+      Optional<WaitingFor> own = trouble(told, connection.runs().waiting(run));
+      trouble = own.isPresent() ? own : troubleOfChildren(run);
     } catch (UnreachableException e) {
       trouble = Optional.of(WaitingFor.answerOf("Temporal", e));
+    }
+  }
+
+  /**
+   * What a child run is waiting for, in a run for several volumes. Only the oldest children are
+   * checked, because a stuck child soon becomes one of them.
+   */
+  private Optional<WaitingFor> troubleOfChildren(RunKey run)
+      throws UnreachableException, InterruptedException {
+    if (time.now().isBefore(nextChildCheck)) return childTrouble;
+    nextChildCheck = time.now().plus(CHECK_CHILDREN_EVERY);
+    childTrouble = Optional.empty();
+    for (RunKey child : connection.runs().children(run).stream().limit(CHILDREN_MAX).toList()) {
+      childTrouble = troubleOf(child).map(waiting -> waiting.in(child.workflowId()));
+      if (childTrouble.isPresent()) break;
+    }
+    return childTrouble;
+  }
+
+  private Optional<WaitingFor> troubleOf(RunKey child)
+      throws UnreachableException, InterruptedException {
+    Optional<RunStatus> told = status(child);
+    if (!isToldByServer(told))
+      return connection.runs().waiting(child).stream().findFirst().map(WaitingFor::of);
+    try {
+      return report(told.get()).waiting().map(WaitingFor::of);
+    } catch (IOException e) {
+      return Optional.of(WaitingFor.answerOf(told.get().server(), e));
+    } catch (RefusedException e) {
+      return Optional.empty(); // The operation has not started on that server yet.
     }
   }
 

@@ -8,6 +8,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.recovery.Way;
+import io.backstay.seam.TaskFailure;
 import io.backstay.wire.Crashes;
 import io.backstay.wire.Peer;
 import java.time.Instant;
@@ -30,6 +31,7 @@ import java.util.Optional;
  * @param misusedInvitations hosts whose invitation was also used with a different key
  * @param restores directory in which a restore needs no signature
  * @param buckets names of the group's buckets; known only on the first host
+ * @param failingTasks the supervisor's tasks that keep failing or hang
  */
 public record HostFacts(
     Map<String, LocalProcess> processes,
@@ -42,7 +44,8 @@ public record HostFacts(
     List<String> damagedFiles,
     List<String> misusedInvitations,
     String restores,
-    List<String> buckets) {
+    List<String> buckets,
+    List<TaskFailure> failingTasks) {
   public static final String TEMPORAL = Peer.TEMPORAL;
   public static final String SUPERVISOR = "supervisor";
   public static final String UPKEEP = "upkeep";
@@ -100,6 +103,7 @@ public record HostFacts(
     processes = Map.copyOf(processes);
     missing = Map.copyOf(missing);
     lost = List.copyOf(lost);
+    failingTasks = List.copyOf(failingTasks);
     crashes = List.copyOf(crashes);
     simulated = List.copyOf(simulated);
     lastSeen = Map.copyOf(lastSeen);

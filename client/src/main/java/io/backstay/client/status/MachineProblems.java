@@ -16,6 +16,7 @@ import io.backstay.workflow.MachineDrill;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -116,7 +117,7 @@ record MachineProblems(
       else if (!volumes.reads(volumes.storage(), new VmDisk(machine.uuid(), disk.target())))
         parts.put(disk.target(), "the disk is new, and has no backup yet");
     }
-    machine.omissions().forEach(omission -> parts.put(omission.part(), omission.words()));
+    machine.omissions().forEach(omission -> parts.putIfAbsent(omission.part(), omission.words()));
     if (parts.isEmpty()) return Optional.empty();
     String found =
         parts.entrySet().stream()
@@ -128,8 +129,9 @@ record MachineProblems(
             subject,
             "the backup of VM %s is incomplete. %s".formatted(machine.name(), found),
             Remedy.byHand(
-                "fix the cause; new disks are added by the next scheduled backup, or by: backstay vm add %1$s. If these parts are not needed: backstay vm add %1$s --exclude %2$s"
-                    .formatted(machine.name(), String.join(",", parts.keySet())))));
+                "fix the cause, then run: backstay backup hash vm:%3$s. If these parts are not needed: backstay vm add %1$s --exclude %2$s"
+                    .formatted(
+                        machine.name(), String.join(",", parts.keySet()), machine.prefix()))));
   }
 
   private static boolean isSmaller(MachineFacts.Disk disk, MachineVolumes volumes) {
@@ -156,18 +158,17 @@ record MachineProblems(
   }
 
   private Optional<Problem> drill(Problem.Subject subject, MachineFacts machine) {
-    return machine
-        .rehearsal()
-        .filter(last -> last.outcome() == MachineFacts.Rehearsal.Outcome.FAILED)
+    return lastDrill(machine)
+        .filter(last -> last.getValue().outcome() == MachineFacts.Rehearsal.Outcome.FAILED)
         .map(last ->
-            "VM %s did not boot in its restore drill at %s%s"
+            "VM %s did not boot in its restore drill on %s at %s%s"
                 .formatted(
                     machine.name(),
-                    last.time().truncatedTo(ChronoUnit.SECONDS),
-                    last.screenshot()
-                        .map(file ->
-                            "; its screen is in %s:%s"
-                                .formatted(view.hostOf(subject.server().orElseThrow()), file))
+                    view.hostOf(last.getKey()),
+                    last.getValue().time().truncatedTo(ChronoUnit.SECONDS),
+                    last.getValue()
+                        .screenshot()
+                        .map("; its screen is in %s"::formatted)
                         .orElse("")))
         .or(() -> overdue(subject.volume().orElseThrow(), machine))
         .map(found ->
@@ -180,6 +181,14 @@ record MachineProblems(
                         + machine.name())));
   }
 
+  /** The VM's newest drill on any host, with the storage server that ran it. */
+  private Optional<Map.Entry<String, MachineFacts.Rehearsal>> lastDrill(MachineFacts machine) {
+    return heard.entrySet().stream()
+        .filter(host -> host.getValue().rehearsals().containsKey(machine.prefix()))
+        .map(host -> Map.entry(host.getKey(), host.getValue().rehearsals().get(machine.prefix())))
+        .max(Comparator.comparing(drill -> drill.getValue().time()));
+  }
+
   /** A drill that is refused before the VM starts leaves no outcome. */
   private Optional<String> overdue(String volume, MachineFacts machine) {
     return schedules.stream()
@@ -187,9 +196,8 @@ record MachineProblems(
         .filter(one -> Names.matching(one.volumes()).matcher(volume).matches())
         .filter(one -> {
           Instant last =
-              machine
-                  .rehearsal()
-                  .map(MachineFacts.Rehearsal::time)
+              lastDrill(machine)
+                  .map(drill -> drill.getValue().time())
                   .filter(one.since()::isBefore)
                   .orElse(one.since());
           return Lateness.due(one.when(), last).isBefore(now);

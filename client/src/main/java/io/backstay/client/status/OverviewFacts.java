@@ -104,7 +104,10 @@ record OverviewFacts(StatusReport report, CatalogView catalog, List<HostReport> 
         backup(worst),
         copies(worst).map(Hops.AtArchive::server).toList(),
         oldest(volumes, Volume::proven),
-        volumes.stream().mapToLong(Volume::sizeBytes).sum());
+        volumes.stream()
+            .filter(volume -> !isMachine || !volume.name().endsWith(DEFINITION))
+            .mapToLong(Volume::sizeBytes)
+            .sum());
   }
 
   /** The old points of a detached disk do not make its VM's backup old. */

@@ -12,6 +12,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.policy.Plan;
 import io.backstay.recovery.Way;
 import io.backstay.wire.CatalogFacts;
+import io.backstay.wire.DiskFacts;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -617,7 +618,9 @@ final class ServerProblems {
         "%s: %s"
             .formatted(
                 users.stream().map(user -> user.server().name()).collect(Collectors.joining(", ")),
-                disk.trouble().orElseThrow() + (hasPoints ? recoverable(most.name()) : "")),
+                disk.trouble().orElseThrow()
+                    + (hasPoints ? recoverable(most.name()) : "")
+                    + aboutTemporal(users)),
         first.isPool()
             ? Remedy.byHand(
                 "free up space in the pool of %1$s; to see its disks: backstay disk status %1$s"
@@ -627,6 +630,22 @@ final class ServerProblems {
                     .formatted(
                         hosts.reporter(most.name()).orElse(hosts.local()).host().directory(),
                         most.name())));
+  }
+
+  /** A worker's directory is on the same disk as Temporal's database. */
+  private String aboutTemporal(List<DiskUser> users) {
+    boolean isStarved =
+        users.stream()
+            .anyMatch(user ->
+                user.server().role() == Role.WORKER
+                    && user.disk().freeBytes() < DiskFacts.TEMPORAL_BYTES_MIN
+                    && (isTemporalMobile()
+                        ? user.server().node().equals(report.catalog().orElseThrow().activeHost())
+                        : report.temporal().embedded()
+                            && user.server().node().equals(local.catalog().node())));
+    return isStarved
+        ? ". Temporal's database is on this disk too, so runs and schedules on all hosts may stop"
+        : "";
   }
 
   /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */

@@ -181,7 +181,13 @@ public final class Survey {
         ofNodes.stream().collect(Collectors.partitioningBy(Problem::blocksOtherRepairs));
     return servers.with(
         reports,
-        Stream.of(byUrgency.get(true), ofServers, byUrgency.get(false), byScope.get(false), runs())
+        Stream.of(
+                byUrgency.get(true),
+                ofServers,
+                byUrgency.get(false),
+                byScope.get(false),
+                runs(),
+                TaskProblems.of(servers, facts, hosts))
             .flatMap(List::stream)
             .toList());
   }

@@ -2,6 +2,7 @@ package io.backstay.gateway.http;
 
 import io.backstay.authority.WebCertificate;
 import io.backstay.model.WebAddress;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -45,9 +46,10 @@ final class Https {
     return new SslConnectionFactory(context, HttpVersion.HTTP_1_1.asString());
   }
 
-  /** Runs until it is interrupted. */
-  void followRenewals() {
-    time.repeat(RELOAD_EVERY, this::reload);
+  /** Starts to reload the certificate regularly. */
+  PeriodicTask followRenewals() {
+    return new PeriodicTask(time, "reload the console's certificate", RELOAD_EVERY, this::reload)
+        .start();
   }
 
   /** Keeps the current certificate if the files are unusable, as in the middle of a renewal. */

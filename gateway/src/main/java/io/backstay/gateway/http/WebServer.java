@@ -3,6 +3,7 @@ package io.backstay.gateway.http;
 import io.backstay.client.connection.Failure;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -46,8 +47,8 @@ public final class WebServer implements AutoCloseable {
   private final Time time;
   private final Connections connections;
   private final Server server = new Server(new VirtualThreadPool(THREADS_MAX));
-  private Optional<Thread> upkeep = Optional.empty();
-  private Optional<Thread> renewals = Optional.empty();
+  private Optional<PeriodicTask> upkeep = Optional.empty();
+  private Optional<PeriodicTask> renewals = Optional.empty();
 
   public WebServer(
       WebAddress address, List<Route> routes, Call.Context context, MeterRegistry metrics) {
@@ -93,13 +94,16 @@ public final class WebServer implements AutoCloseable {
                   address.listen(), Objects.requireNonNullElse(e.getCause(), e).getMessage()),
           e);
     }
-    upkeep = Optional.of(time.fork("close idle connections", this::closeIdle));
-    renewals = https.map(tls -> time.fork("reload the certificate", tls::followRenewals));
+    upkeep =
+        Optional.of(
+            new PeriodicTask(
+                    time,
+                    "close idle connections",
+                    Duration.ofSeconds(1),
+                    connections::closeSurplus)
+                .start());
+    renewals = https.map(Https::followRenewals);
     LOG.info("the console is at {}", address.origin());
-  }
-
-  private void closeIdle() {
-    time.repeat(Duration.ofSeconds(1), connections::closeSurplus);
   }
 
   /** Answers a request that Jetty has rejected. Jetty's own page would quote the request. */
@@ -123,8 +127,8 @@ public final class WebServer implements AutoCloseable {
 
   @Override
   public void close() {
-    upkeep.ifPresent(Thread::interrupt);
-    renewals.ifPresent(Thread::interrupt);
+    upkeep.ifPresent(PeriodicTask::stop);
+    renewals.ifPresent(PeriodicTask::stop);
     try {
       server.stop();
     } catch (Exception e) {

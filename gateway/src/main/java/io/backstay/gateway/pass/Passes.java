@@ -10,6 +10,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Revocations;
 import io.backstay.model.Signed;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -57,7 +58,10 @@ public final class Passes implements AutoCloseable {
   /** Sign-outs at this gateway, which take effect here before the catalog publishes them. */
   private Revocations signedOut = Revocations.NONE;
 
-  private Optional<Thread> retries = Optional.empty();
+  private Optional<PeriodicTask> retries = Optional.empty();
+
+  /** Used only by the retry task. */
+  private List<Command> overdue = List.of();
 
   /**
    * A verified pass.
@@ -225,20 +229,18 @@ public final class Passes implements AutoCloseable {
 
   /** Starts to retry the commands that the catalog has missed. */
   public void start() {
-    retries = Optional.of(time.fork("retry passes", this::retry));
+    retries =
+        Optional.of(
+            new PeriodicTask(time, "store passes in the catalog", RETRY_EVERY, this::retry)
+                .start());
   }
 
+  /**
+   * Sends only commands from before the last pause, so that a first delivery is never overtaken.
+   */
   private void retry() {
-    try {
-      while (true) {
-        // Only commands from before the pause, so that a first delivery is never overtaken.
-        List<Command> before = pending();
-        time.sleep(RETRY_EVERY);
-        for (Command command : pending()) if (before.contains(command)) send(command);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    for (Command command : pending()) if (overdue.contains(command)) send(command);
+    overdue = pending();
   }
 
   private synchronized List<Command> pending() {
@@ -254,6 +256,6 @@ public final class Passes implements AutoCloseable {
 
   @Override
   public void close() {
-    retries.ifPresent(Thread::interrupt);
+    retries.ifPresent(PeriodicTask::cancel);
   }
 }

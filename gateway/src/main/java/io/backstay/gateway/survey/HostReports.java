@@ -92,6 +92,7 @@ public final class HostReports implements HostProbe {
         List.of(),
         List.of(),
         Site.UNKNOWN.restores(),
+        List.of(),
         List.of());
   }
 

@@ -8,6 +8,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Servers;
@@ -48,7 +49,7 @@ public final class Surveys implements AutoCloseable {
   private final HistoryCache histories;
   private final Set<Watch> watches = ConcurrentHashMap.newKeySet();
   private volatile Optional<Result> latest = Optional.empty();
-  private Optional<Thread> thread = Optional.empty();
+  private Optional<PeriodicTask> task = Optional.empty();
 
   /**
    * @param nanos monotonic time at which the survey finished
@@ -81,31 +82,21 @@ public final class Surveys implements AutoCloseable {
   }
 
   public void start() {
-    thread = Optional.of(time.fork("survey", this::run));
+    task =
+        Optional.of(
+            new PeriodicTask(time, "survey the group", Duration.ZERO, this::run)
+                .retryingAfter(EVERY)
+                .start());
   }
 
-  private void run() {
-    try {
-      while (true) {
-        long began = time.nanos();
-        survey();
-        Duration rest = EVERY.minusNanos(time.nanos() - began);
-        if (rest.isPositive()) time.sleep(rest);
-        if (watches.isEmpty()) wanted.await(IDLE_PAUSE);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private void survey() throws InterruptedException {
-    try {
-      latest = Optional.of(take());
-      watches.forEach(watch -> watch.news.open());
-    } catch (IOException | RuntimeException e) {
-      // The last result expires, so viewers see the state as unknown.
-      LOG.error("the survey failed", e);
-    }
+  /** After a failure, the last result expires, so viewers see the state as unknown. */
+  private void run() throws IOException, InterruptedException {
+    long began = time.nanos();
+    latest = Optional.of(take());
+    watches.forEach(watch -> watch.news.open());
+    Duration rest = EVERY.minusNanos(time.nanos() - began);
+    if (rest.isPositive()) time.sleep(rest);
+    if (watches.isEmpty()) wanted.await(IDLE_PAUSE);
   }
 
   /** A malformed report of one host must not blind all viewers. */
@@ -205,6 +196,6 @@ public final class Surveys implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.ifPresent(Thread::interrupt);
+    task.ifPresent(PeriodicTask::cancel);
   }
 }

@@ -71,7 +71,8 @@ public final class BucketSetup {
   }
 
   /**
-   * Adds a bucket, or changes the credentials, the lock or the archives of an existing one.
+   * Adds a bucket, or changes the address, the credentials, the lock or the archives of an existing
+   * one.
    *
    * @param kitKey becomes the key of the group's recovery kits
    * @return the archives that could not be told, with the reasons
@@ -80,11 +81,7 @@ public final class BucketSetup {
       throws RefusedException, IOException, InterruptedException {
     CatalogView view = currentCatalog();
     requireFree(wanted, view);
-    Optional<BucketSettings> known =
-        files.all().stream()
-            .filter(one ->
-                !one.removed() && one.name().equals(wanted.name()) || isAt(one, wanted.address()))
-            .min(Comparator.comparing(BucketSettings::removed));
+    Optional<BucketSettings> known = existing(wanted, view);
     Optional<BucketSettings> present = known.filter(one -> !one.removed());
     var settings =
         new BucketSettings(
@@ -92,7 +89,11 @@ public final class BucketSetup {
             wanted.address(),
             wanted.credentials(),
             known.map(BucketSettings::key).orElseGet(BucketKey::generate),
-            wanted.lock().or(() -> present.map(BucketSettings::lock)).orElse(Duration.ZERO),
+            wanted
+                .lock()
+                .or(() ->
+                    present.filter(_ -> !wanted.address().isDirectory()).map(BucketSettings::lock))
+                .orElse(Duration.ZERO),
             wanted.archives().isEmpty()
                 ? present.map(BucketSettings::archives).orElse(List.of())
                 : wanted.archives(),
@@ -110,6 +111,65 @@ public final class BucketSetup {
     return share();
   }
 
+  /**
+   * The bucket that the request changes or adds again; empty for a new one. A bucket is recognised
+   * by the key in its marker, so it can move. Its address decides only if there is no marker.
+   */
+  private Optional<BucketSettings> existing(Wanted wanted, CatalogView view)
+      throws RefusedException, IOException, InterruptedException {
+    List<BucketSettings> all = files.all();
+    Optional<BucketSettings> named =
+        all.stream().filter(one -> !one.removed() && one.name().equals(wanted.name())).findFirst();
+    if (named.isPresent() && isAt(named.get(), wanted.address())) return named;
+    List<String> keyIds = identify(wanted, named, view);
+    Optional<BucketSettings> there =
+        all.stream()
+            .filter(one ->
+                keyIds.isEmpty()
+                    ? isAt(one, wanted.address())
+                    : keyIds.contains(new BucketKey(one.key()).id()))
+            .min(Comparator.comparing(BucketSettings::removed));
+    if (named.isPresent() && !named.equals(there))
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.ALREADY_EXISTS,
+                  "the bucket %s is at %s already".formatted(wanted.name(), named.get().address()))
+              .found("%s does not contain its copy".formatted(wanted.address()))
+              .next(
+                  "to move the bucket, first copy all its objects; to start a new one, choose another name, or run: backstay bucket remove "
+                      + wanted.name()));
+    if (named.isEmpty() && there.filter(one -> !one.removed()).isPresent())
+      throw new RefusedException(
+          Refusal.of(
+                  RefusalCode.ALREADY_EXISTS,
+                  "%s belongs to the bucket %s already"
+                      .formatted(wanted.address(), there.get().name()))
+              .next(
+                  "use that name to change its address or settings; to rename it, first run: backstay bucket remove "
+                      + there.get().name()));
+    return there;
+  }
+
+  private List<String> identify(Wanted wanted, Optional<BucketSettings> named, CatalogView view)
+      throws RefusedException, IOException, InterruptedException {
+    List<String> archives =
+        BucketChoice.archives(view).stream()
+            .filter(archive ->
+                wanted.archives().isEmpty()
+                    ? named.map(one -> one.isUsedBy(archive)).orElse(true)
+                    : wanted.archives().contains(archive))
+            .toList();
+    if (archives.isEmpty()) return List.of();
+    var command = new BucketCommand.IdentifyBucket(wanted.address(), wanted.credentials());
+    try {
+      return new BucketCalls(servers)
+          .ask(archives.getFirst(), command, Reply.BucketKeys.class)
+          .keyIds();
+    } catch (RefusedException e) {
+      throw failedTest(e.refusal(), archives.getFirst(), archives.size());
+    }
+  }
+
   private static boolean isAt(BucketSettings settings, BucketAddress address) {
     return settings.address().url().equals(address.url())
         && settings.address().endpoint().equals(address.endpoint());
@@ -123,7 +183,7 @@ public final class BucketSetup {
             .next("start the group with 'backstay up', then try again"));
   }
 
-  private void requireFree(Wanted wanted, CatalogView view) throws RefusedException, IOException {
+  private void requireFree(Wanted wanted, CatalogView view) throws RefusedException {
     Names.requireNew("bucket", wanted.name());
     if (view.server(wanted.name()).isPresent())
       throw new RefusedException(
@@ -136,15 +196,6 @@ public final class BucketSetup {
         throw new RefusedException(
             Refusal.of(RefusalCode.UNKNOWN_SERVER, "there is no archive named " + archive)
                 .next("to see all servers: backstay server list"));
-    for (BucketSettings other : files.all())
-      if (!other.removed() && other.name().equals(wanted.name()) != isAt(other, wanted.address()))
-        throw new RefusedException(
-            Refusal.of(
-                    RefusalCode.ALREADY_EXISTS,
-                    "the bucket %s is at %s already".formatted(other.name(), other.address()))
-                .next(
-                    "use the same name and address to change its settings, or first run: backstay bucket remove "
-                        + other.name()));
   }
 
   private void probe(BucketSettings settings, CatalogView view, boolean isNew)
@@ -156,22 +207,25 @@ public final class BucketSetup {
         new BucketCalls(servers)
             .ask(archive, new BucketCommand.ProbeBucket(settings), Reply.Done.class);
       } catch (RefusedException e) {
-        Refusal why = e.refusal();
         // If the bucket may bear this key's mark by now, the next attempt needs the same key.
         if (isNew
             && archive.equals(archives.getFirst())
-            && why.code().advice() == RefusalCode.Advice.REFUSE) files.delete(settings);
-        throw new RefusedException(
-            why.attempted(
-                    "test the bucket from %s: %s"
-                        .formatted(archive, why.attempted())
-                        .replaceFirst(": (test the bucket)?$", ""))
-                .next(
-                    archives.size() == 1
-                        ? why.next()
-                        : why.next() + "; to use the bucket from only some archives, add --on"));
+            && e.refusal().code().advice() == RefusalCode.Advice.REFUSE) files.delete(settings);
+        throw failedTest(e.refusal(), archive, archives.size());
       }
     }
+  }
+
+  private static RefusedException failedTest(Refusal why, String archive, int archives) {
+    return new RefusedException(
+        why.attempted(
+                "test the bucket from %s: %s"
+                    .formatted(archive, why.attempted())
+                    .replaceFirst(": (test the bucket)?$", ""))
+            .next(
+                archives == 1
+                    ? why.next()
+                    : why.next() + "; to use the bucket from only some archives, add --on"));
   }
 
   /**

@@ -11,6 +11,7 @@ import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.SeriesName;
 import io.backstay.bucket.StoredPoint;
 import io.backstay.device.FileDirectory;
+import io.backstay.device.PathHandle;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
@@ -38,15 +39,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A bucket that is read without a group, with only its address, the credentials and the recovery
  * kit's passphrase (rule Q7). The kit in the bucket supplies the key.
  */
 public final class LoneBucket implements Closeable {
-  /** An archive that was down may upload an outdated kit late, so several are compared. */
-  private static final int COMPARED_MAX = 8;
-
   /**
    * @param before ignore everything that the store received at this time or later (rule Q9)
    */
@@ -75,7 +74,8 @@ public final class LoneBucket implements Closeable {
    */
   public static LoneBucket open(Access access, char[] passphrase, Time time)
       throws RefusedException, IOException {
-    ObjectStore store = new PatientStore(ObjectStore.at(access.address, access.credentials), time);
+    ObjectStore store =
+        new PatientStore(ObjectStore.at(access.address, access.credentials, time), time);
     try {
       return new LoneBucket(access, store, passphrase, time);
     } catch (RefusedException | IOException | RuntimeException e) {
@@ -106,7 +106,9 @@ public final class LoneBucket implements Closeable {
               .next("check the address, including its prefix"));
     // Deriving a key takes about a second, and all kits with one passphrase share theirs.
     List<KitKey> keys = new ArrayList<>();
-    List<Kit> kits = new ArrayList<>();
+    // All kits are compared: an archive that was down may upload an outdated one late, and the
+    // objects of a copied bucket arrive in any order.
+    Optional<Kit> newest = Optional.empty();
     for (ObjectStore.Entry entry : entries) {
       try {
         byte[] file = Bucket.download(store, entry.object());
@@ -114,24 +116,23 @@ public final class LoneBucket implements Closeable {
           keys.add(RecoveryKit.key(file, passphrase));
         KitKey key =
             keys.stream().filter(one -> RecoveryKit.isOf(one, file)).findFirst().orElseThrow();
-        kits.add(new Kit(RecoveryKit.decrypted(file, key), key));
+        Kit found = new Kit(RecoveryKit.decrypted(file, key), key);
+        if (newest.isEmpty() || found.content.made().isAfter(newest.get().content.made()))
+          newest = Optional.of(found);
       } catch (RefusedException e) {
         continue; // It has another passphrase, or it is damaged or forged.
       } catch (BucketException e) {
         if (!e.isDamage()) throw e;
       }
-      if (kits.size() == COMPARED_MAX) break;
     }
-    return kits.stream()
-        .max(Comparator.comparing(one -> one.content.made()))
-        .orElseThrow(() ->
-            new RefusedException(
-                Refusal.of(
-                        RefusalCode.NOT_AUTHORISED,
-                        "wrong passphrase, or the recovery kit in the bucket is damaged")
-                    .attempted("open the recovery kit at " + access.address)
-                    .next(
-                        "use the passphrase of the group's recovery kit; an earlier passphrase may still open an earlier kit")));
+    return newest.orElseThrow(() ->
+        new RefusedException(
+            Refusal.of(
+                    RefusalCode.NOT_AUTHORISED,
+                    "wrong passphrase, or the recovery kit in the bucket is damaged")
+                .attempted("open the recovery kit at " + access.address)
+                .next(
+                    "use the passphrase of the group's recovery kit; an earlier passphrase may still open an earlier kit")));
   }
 
   /** The kit has the keys of all the group's buckets, and this one may have been moved. */
@@ -163,17 +164,20 @@ public final class LoneBucket implements Closeable {
    * address and credentials that were just used, since the stored ones may be out of date.
    */
   public Kit kit() throws RefusedException, IOException {
-    List<CatalogCopy> copies = new ArrayList<>();
-    for (ObjectStore.Entry entry : newestFirst(bucket.store(), Bucket.CATALOGS))
-      if (copies.size() < COMPARED_MAX) catalog(bucket, entry).ifPresent(copies::add);
+    Optional<CatalogCopy> best = Optional.empty();
+    for (ObjectStore.Entry entry : newestFirst(bucket.store(), Bucket.CATALOGS)) {
+      List<CatalogCopy> copies =
+          Stream.concat(best.stream(), catalog(bucket, entry).stream()).toList();
+      best =
+          CatalogCopies.proven(copies, kit.content.authority()).stream()
+              .max(Comparator.comparing(CatalogCopy::confirmed));
+    }
     CatalogCopy newest =
-        CatalogCopies.proven(copies, kit.content.authority()).stream()
-            .max(Comparator.comparing(CatalogCopy::confirmed))
-            .orElseThrow(() ->
-                new RefusedException(
-                    Refusal.of(RefusalCode.CORRUPT, "the bucket has no usable copy of the catalog")
-                        .next(
-                            "the points can still be written to files: backstay bucket restore --help")));
+        best.orElseThrow(() ->
+            new RefusedException(
+                Refusal.of(RefusalCode.CORRUPT, "the bucket has no usable copy of the catalog")
+                    .next(
+                        "the points can still be written to files: backstay bucket restore --help")));
     BucketSettings current =
         settings
             .copy()
@@ -245,17 +249,19 @@ public final class LoneBucket implements Closeable {
   public void restore(StoredPoint point, Path file, Transfer transfer, long bytesPerSecondMax)
       throws RefusedException, IOException, InterruptedException {
     Path target = file.toAbsolutePath();
-    FileDirectory directory = FileDirectory.at(target.getParent());
     String partial = "backstay-%s.partial".formatted(bucket.key().pseudonym(target.toString()));
     var memory = new PieceMemory(BufferPool::aligned);
-    try {
-      try (BlockDevice device = directory.createDevice(partial, point.point().sizeBytes())) {
-        new PointDownload(bucket, memory, transfer, bytesPerSecondMax).restore(point, device, 0);
+    try (PathHandle parent = PathHandle.createDirectories(target.getParent())) {
+      FileDirectory directory = FileDirectory.at(parent.path());
+      try {
+        try (BlockDevice device = directory.createDevice(partial, point.point().sizeBytes())) {
+          new PointDownload(bucket, memory, transfer, bytesPerSecondMax).restore(point, device, 0);
+        }
+        Files.move(parent.path().resolve(partial), parent.path().resolve(target.getFileName()));
+        parent.sync();
+      } finally {
+        parent.delete(partial);
       }
-      Files.move(target.resolveSibling(partial), target);
-      directory.sync();
-    } finally {
-      directory.delete(partial);
     }
   }
 

@@ -5,12 +5,12 @@ import io.backstay.device.Tools;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
-import io.backstay.host.supervisor.Chore;
 import io.backstay.host.vm.Libvirt;
 import io.backstay.model.Bytes;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * hung gateway or libvirt never delays the supervisor or the reports to other gateways. In a group
  * without gateways, it opens no connection and inspects nothing.
  */
-public final class HostReporter implements Runnable {
+public final class HostReporter {
   private static final Duration MACHINES_EVERY = Duration.ofMinutes(1);
 
   /** The servers of a new group need a moment to start. */
@@ -48,9 +48,10 @@ public final class HostReporter implements Runnable {
   /** The gateways that did not receive the last report. */
   private final Set<String> missed = ConcurrentHashMap.newKeySet();
 
+  private Duration pause = FIRST_AFTER;
   private GroupFile lastRead;
   private Optional<GroupConnection> connection = Optional.empty();
-  private Optional<Thread> listing = Optional.empty();
+  private Optional<PeriodicTask> listing = Optional.empty();
   private volatile Map<String, String> machines = Map.of();
 
   /**
@@ -63,25 +64,13 @@ public final class HostReporter implements Runnable {
     this.time = time;
   }
 
-  /** Runs until it is interrupted. */
-  @Override
-  public void run() {
-    Chore reporting = new Chore("report to the gateways", this::report, time);
-    try {
-      time.sleep(FIRST_AFTER);
-      while (true) {
-        reporting.run();
-        time.sleep(HostReport.EVERY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } finally {
-      listing.ifPresent(Thread::interrupt);
-      disconnect();
-    }
+  /** Returns the running task. The connection stays open until the process exits. */
+  public PeriodicTask start() {
+    return new PeriodicTask(time, "report to the gateways", () -> pause, this::report).start();
   }
 
   private void report() throws IOException {
+    pause = HostReport.EVERY;
     GroupFile group = currentGroup();
     List<String> gateways = gateways(group);
     sending.keySet().retainAll(gateways);
@@ -89,7 +78,12 @@ public final class HostReporter implements Runnable {
     // Start afresh if nobody is listening: the catalog may have moved, or may have been replaced.
     if (missed.size() == gateways.size()) disconnect();
     if (gateways.isEmpty()) return;
-    if (listing.isEmpty()) listing = Optional.of(time.fork("list machines", this::listMachines));
+    if (listing.isEmpty())
+      listing =
+          Optional.of(
+              new PeriodicTask(
+                      time, "list the virtual machines", MACHINES_EVERY, this::listMachines)
+                  .startNow());
     HostReport report =
         new HostReport(
             group.node(),
@@ -142,16 +136,9 @@ public final class HostReporter implements Runnable {
 
   private void listMachines() {
     try {
-      while (true) {
-        try {
-          if (tools.has(Libvirt.PROGRAM)) machines = new Libvirt(tools).names();
-        } catch (IOException e) {
-          LOG.debug("libvirt does not list its machines: {}", e.getMessage());
-        }
-        time.sleep(MACHINES_EVERY);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      if (tools.has(Libvirt.PROGRAM)) machines = new Libvirt(tools).names();
+    } catch (IOException e) {
+      LOG.debug("libvirt does not list its machines: {}", e.getMessage());
     }
   }
 

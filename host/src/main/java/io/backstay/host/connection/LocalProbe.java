@@ -13,6 +13,7 @@ import io.backstay.host.group.Layout;
 import io.backstay.host.group.MachineCertificates;
 import io.backstay.host.group.Member;
 import io.backstay.host.group.MisusedInvitations;
+import io.backstay.host.group.SupervisorTasks;
 import io.backstay.host.supervisor.LastOutput;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessTable;
@@ -66,7 +67,8 @@ public record LocalProbe(Layout layout, GroupFile group) implements HostProbe {
         new GroupFiles(layout).broken(),
         List.copyOf(new MisusedInvitations(layout).hosts()),
         layout.restores().toString(),
-        new BucketFiles(layout).names());
+        new BucketFiles(layout).names(),
+        new SupervisorTasks(layout).failures());
   }
 
   private boolean runsTemporal() {

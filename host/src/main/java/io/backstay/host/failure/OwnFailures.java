@@ -2,6 +2,7 @@ package io.backstay.host.failure;
 
 import io.backstay.client.status.SimulatedFailure;
 import io.backstay.seam.Mounts;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.Network;
 import java.io.IOException;
@@ -40,7 +41,8 @@ public final class OwnFailures {
       if (!has(SimulatedFailure.Kind.SERVER)) break;
       time.sleep(SimulatedFailures.LOOK_EVERY);
     }
-    time.fork("simulated failures", () -> time.repeat(SimulatedFailures.LOOK_EVERY, this::follow));
+    new PeriodicTask(time, "apply simulated failures", SimulatedFailures.LOOK_EVERY, this::follow)
+        .start();
   }
 
   private void follow() {

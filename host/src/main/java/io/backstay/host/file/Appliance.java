@@ -85,7 +85,7 @@ final class Appliance implements Closeable {
   /**
    * @param disk is written to when a journal is replayed
    */
-  static Appliance start(Time time, UnprivilegedUser user, Path image, Path disk)
+  static Appliance start(Time time, UnprivilegedUser user, Path image, Path disk, int sectorBytes)
       throws IOException, InterruptedException {
     String scratch = user.scratch().toString();
     Map<String, String> environment =
@@ -109,7 +109,8 @@ final class Appliance implements Closeable {
             user.startMachine(time, "guestfish", environment),
             "%016x%016x".formatted(time.random().nextLong(), time.random().nextLong()));
     appliance.ask(
-        "add-drive %s format:raw label:point cachemode:unsafe".formatted(literal(disk.toString())),
+        "add-drive %s format:raw label:point cachemode:unsafe blocksize:%d"
+            .formatted(literal(disk.toString()), sectorBytes),
         "run",
         "debug sh \"mount -t tmpfs none %s\"".formatted(ROOT));
     return appliance;

@@ -51,19 +51,21 @@ final class Appliances {
     this.time = time;
   }
 
-  Slot slot(UnprivilegedUser user, Path disk) {
-    return new Slot(user, disk);
+  Slot slot(UnprivilegedUser user, Path disk, int sectorBytes) {
+    return new Slot(user, disk, sectorBytes);
   }
 
   /** The appliance of one point, whether or not it is running. */
   final class Slot implements Closeable {
     private final UnprivilegedUser user;
     private final Path disk;
+    private final int sectorBytes;
     private final Guard starting = new Guard();
     private Optional<Appliance> running = Optional.empty();
     private int holds;
 
-    private Slot(UnprivilegedUser user, Path disk) {
+    private Slot(UnprivilegedUser user, Path disk, int sectorBytes) {
+      this.sectorBytes = sectorBytes;
       this.user = user;
       this.disk = disk;
     }
@@ -103,7 +105,7 @@ final class Appliances {
       try (var _ = starting.holdInterruptibly()) {
         Optional<Appliance> known = occupy();
         if (known.isPresent()) return known.get();
-        Appliance started = Appliance.start(time, user, build(), disk);
+        Appliance started = Appliance.start(time, user, build(), disk, sectorBytes);
         try (var _ = lock.hold()) {
           running = Optional.of(started);
           if (!occupied.contains(this)) close(); // The point was closed meanwhile.

@@ -1,25 +1,13 @@
 package io.backstay.host.file;
 
-import io.backstay.files.FileEntry;
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileSink;
 import io.backstay.model.RefusedException;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
 
 /** Reads the files of one file system. Paths have no leading slash; the root is "". */
 interface FileSystemReader {
-  /** A listing is kept in memory. */
-  int ENTRIES_MAX = 200_000;
-
-  /** The limit for the total length of the names in a listing. */
-  int CHARACTERS_MAX = 100 * ENTRIES_MAX;
-
-  static IOException tooManyEntries() {
-    return new IOException(
-        "a directory is too large: the limit is %d entries".formatted(ENTRIES_MAX));
-  }
-
   /** The entry's path relative to {@code top}; empty if it is elsewhere. */
   static Optional<String> relative(String entry, String top) {
     if (entry.equals(top)) return Optional.of("");
@@ -30,10 +18,10 @@ interface FileSystemReader {
   }
 
   /**
-   * @return the entries of a directory, or a single entry for a file; empty if there is no such
-   *     path, or if it leads through a symbolic link
+   * @return the first entries of a directory, or a single entry for a file; empty if there is no
+   *     such path, or if it leads through a symbolic link
    */
-  Optional<List<FileEntry>> list(String path)
+  Optional<DirectoryListing> list(String path, int entriesMax)
       throws RefusedException, IOException, InterruptedException;
 
   /** The target, if the path is a symbolic link. Its parents must not be links. */

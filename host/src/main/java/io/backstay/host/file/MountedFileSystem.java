@@ -1,5 +1,6 @@
 package io.backstay.host.file;
 
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileEntry;
 import io.backstay.files.FileEntry.Kind;
 import io.backstay.files.FileSink;
@@ -51,6 +52,9 @@ record MountedFileSystem(
         -b 128 --quoting-style=literal --no-unquote --anchored --no-wildcards %3$s %2$s\
       """;
 
+  private static final int LINKED_MAX = 200_000;
+  private static final int LINKED_CHARACTERS_MAX = 50 * LINKED_MAX;
+
   /** The second field of an error of tar. */
   private static final Pattern FAILED_NAME =
       Pattern.compile("^tar: (\\./.*?): ", Pattern.MULTILINE);
@@ -90,7 +94,7 @@ record MountedFileSystem(
   }
 
   @Override
-  public Optional<List<FileEntry>> list(String path)
+  public Optional<DirectoryListing> list(String path, int entriesMax)
       throws RefusedException, IOException, InterruptedException {
     Appliance appliance = slot.get();
     String root = root(appliance);
@@ -107,7 +111,7 @@ record MountedFileSystem(
         appliance.start(
             "exec find %s -mindepth %d -maxdepth 1 -type d,f,l -printf '%%f\\0%%y\\0%%s\\0%%T@\\0%%l\\0'"
                 .formatted(forScript(full), isDirectory ? 1 : 0))) {
-      List<FileEntry> entries = entries(job, prefix);
+      DirectoryListing entries = entries(job, prefix, entriesMax);
       UnprivilegedUser.Ended ended = job.await();
       if (ended.exit() != 0)
         throw new IOException("/%s cannot be listed: %s".formatted(path, ended.reason()));
@@ -115,9 +119,9 @@ record MountedFileSystem(
     }
   }
 
-  private static List<FileEntry> entries(InputStream in, String prefix) throws IOException {
-    List<FileEntry> entries = new ArrayList<>();
-    long characters = 0;
+  private static DirectoryListing entries(InputStream in, String prefix, int entriesMax)
+      throws IOException {
+    DirectoryListing entries = new DirectoryListing(entriesMax);
     for (String name; !(name = field(in)).isEmpty(); ) {
       Kind kind =
           switch (field(in)) {
@@ -135,19 +139,15 @@ record MountedFileSystem(
               size,
               modified,
               Optional.of(link).filter(_ -> kind == Kind.LINK)));
-      characters += prefix.length() + name.length() + link.length();
-      if (entries.size() > ENTRIES_MAX || characters > CHARACTERS_MAX)
-        throw FileSystemReader.tooManyEntries();
     }
     return entries;
   }
 
-  /** The text up to the next zero byte. */
+  /** The text up to the next zero byte, cut off as soon as it is too long for a path. */
   private static String field(InputStream in) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    for (int b; (b = in.read()) > 0; bytes.write(b))
-      if (bytes.size() > GuestPaths.CHARACTERS_MAX)
-        throw new IOException("a name in the file system is too long");
+    for (int b; (b = in.read()) > 0; )
+      if (bytes.size() <= GuestPaths.CHARACTERS_MAX) bytes.write(b);
     return GuestPaths.decode(bytes.toByteArray());
   }
 
@@ -168,18 +168,23 @@ record MountedFileSystem(
   @Override
   public Optional<String> copy(String path, FileSink sink)
       throws RefusedException, IOException, InterruptedException {
-    UnprivilegedUser.Ended first = attempt(path, List.of(), sink);
-    if (first.exit() == 0) return Optional.empty();
+    List<String> skipped = new ArrayList<>();
+    UnprivilegedUser.Ended first = attempt(path, List.of(), sink, skipped);
+    if (first.exit() == 0) return skipped.stream().findFirst().map(GuestPaths::skipped);
     List<String> damaged =
         FAILED_NAME.matcher(first.errors()).results().map(name -> name.group(1)).toList();
     if (!damaged.isEmpty()) {
       sink.startOver();
-      if (attempt(path, damaged, sink).exit() == 0) return Optional.of(first.reason());
+      if (attempt(path, damaged, sink, skipped).exit() == 0) return Optional.of(first.reason());
     }
     throw new IOException("not all of /%s could be read: %s".formatted(path, first.reason()));
   }
 
-  private UnprivilegedUser.Ended attempt(String path, List<String> without, FileSink sink)
+  /**
+   * @param skipped receives the first path that cannot be copied
+   */
+  private UnprivilegedUser.Ended attempt(
+      String path, List<String> without, FileSink sink, List<String> skipped)
       throws RefusedException, IOException, InterruptedException {
     Appliance appliance = slot.get();
     String top = path.isEmpty() ? "." : "./" + path;
@@ -191,7 +196,7 @@ record MountedFileSystem(
         appliance.start(
             PACK.formatted(forScript(root(appliance)), Appliance.quoted(top), excluded))) {
       try {
-        new TarStream(job, top, inodes(job)).sendTo(sink);
+        new TarStream(job, top, inodes(job)).sendTo(sink).ifPresent(skipped::add);
       } catch (EOFException e) {
         throw new IOException(
             "the copy of /%s broke off: %s".formatted(path, job.await().reason()), e);
@@ -207,7 +212,7 @@ record MountedFileSystem(
     for (String path; !(path = field(in)).isEmpty(); ) {
       String inode = field(in);
       characters += path.length() + inode.length();
-      if (inodes.size() < ENTRIES_MAX && characters < CHARACTERS_MAX) inodes.put(path, inode);
+      if (inodes.size() < LINKED_MAX && characters < LINKED_CHARACTERS_MAX) inodes.put(path, inode);
     }
     return inodes;
   }

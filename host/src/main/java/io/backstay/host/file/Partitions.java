@@ -12,22 +12,44 @@ import java.util.Optional;
 
 /** Identifies a disk's partitions and their content, using util-linux tools. */
 record Partitions(UnprivilegedUser sandboxUser, Path disk) {
+  /** partx always counts in these units. */
   private static final int SECTOR_BYTES = 512;
+
+  private static final int LARGE_SECTOR_BYTES = 4096;
   private static final int PARTITIONS_MAX = 256;
 
   /** A partition, and where it begins on the disk. */
   record Placed(Partition partition, long offset) {}
 
-  List<Placed> all() throws IOException, InterruptedException {
+  /**
+   * @param sectorBytes the logical sector size that the partition table assumes
+   */
+  record Table(List<Placed> partitions, int sectorBytes) {
+    private boolean hasContent() {
+      return partitions.stream().anyMatch(placed -> placed.partition().type().isPresent());
+    }
+  }
+
+  /** An image does not record its sector size, so the one that finds file systems is used. */
+  Table read() throws IOException, InterruptedException {
     long size = Files.size(disk);
     Map<String, String> whole = probe(0, size);
-    if (!whole.containsKey("PTTYPE")) return List.of(partition(0, 0, size, whole));
+    if (!whole.containsKey("PTTYPE"))
+      return new Table(List.of(partition(0, 0, size, whole)), SECTOR_BYTES);
+    Table usual = read(size, SECTOR_BYTES);
+    if (usual.hasContent()) return usual;
+    Table large = read(size, LARGE_SECTOR_BYTES);
+    return large.hasContent() ? large : usual;
+  }
+
+  private Table read(long size, int sectorBytes) throws IOException, InterruptedException {
     List<String> lines = new ArrayList<>();
     sandboxUser.run(
         line -> {
           if (lines.size() < PARTITIONS_MAX) lines.add(line);
         },
         "partx",
+        "--sector-size=" + sectorBytes,
         "--raw",
         "--noheadings",
         "--output",
@@ -41,7 +63,7 @@ record Partitions(UnprivilegedUser sandboxUser, Path disk) {
       if (length > 0)
         found.add(partition(Integer.parseInt(fields[0]), offset, length, probe(offset, length)));
     }
-    return found;
+    return new Table(found, sectorBytes);
   }
 
   private static Placed partition(int number, long offset, long length, Map<String, String> found) {

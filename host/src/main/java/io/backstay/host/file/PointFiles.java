@@ -3,9 +3,10 @@ package io.backstay.host.file;
 import io.backstay.archive.files.FileSystems;
 import io.backstay.archive.files.FileSystems.Found;
 import io.backstay.device.Tools;
-import io.backstay.files.FileEntry;
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileSink;
 import io.backstay.files.Partition;
+import io.backstay.model.Names;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -62,8 +63,9 @@ final class PointFiles implements FileSystems.Disk {
     this.sandboxUser = sandboxUser;
     this.shown = shown;
     this.disk = shown.whole();
-    this.appliance = appliances.slot(sandboxUser, disk);
-    List<Partitions.Placed> all = new Partitions(sandboxUser, disk).all();
+    Partitions.Table table = new Partitions(sandboxUser, disk).read();
+    this.appliance = appliances.slot(sandboxUser, disk, table.sectorBytes());
+    List<Partitions.Placed> all = table.partitions();
     this.partitions = all.stream().map(Partitions.Placed::partition).toList();
     all.forEach(one -> offsets.put(one.partition(), one.offset()));
   }
@@ -116,21 +118,21 @@ final class PointFiles implements FileSystems.Disk {
   }
 
   @Override
-  public Found find(String path, String wanted)
+  public Found find(String path, String wanted, int entriesMax)
       throws IOException, InterruptedException, RefusedException {
     try (Closeable _ = appliance.hold()) {
-      return findIn(searched(wanted), path);
+      return findIn(searched(wanted), path, entriesMax);
     }
   }
 
-  private Found findIn(List<Partition> searched, String path)
+  private Found findIn(List<Partition> searched, String path, int entriesMax)
       throws InterruptedException, RefusedException {
     List<Found> found = new ArrayList<>();
     List<String> troubles = new ArrayList<>();
     Optional<RefusedException> refused = Optional.empty();
     for (Partition partition : searched) {
       try {
-        lookUp(partition, path).ifPresent(found::add);
+        lookUp(partition, path, entriesMax).ifPresent(found::add);
       } catch (IOException e) {
         troubles.add("%s: %s".formatted(partition.words(), e.getMessage()));
       } catch (RefusedException e) {
@@ -183,15 +185,17 @@ final class PointFiles implements FileSystems.Disk {
                     + "to list the contents: backstay file list NAME"));
   }
 
-  private Optional<Found> lookUp(Partition partition, String path)
+  private Optional<Found> lookUp(Partition partition, String path, int entriesMax)
       throws IOException, InterruptedException, RefusedException {
-    Optional<List<FileEntry>> entries = list(partition, path);
-    if (entries.isPresent()) return Optional.of(new Found(partition, path, entries.get()));
+    Optional<DirectoryListing> entries = list(partition, path, entriesMax);
+    if (entries.isPresent())
+      return Optional.of(
+          new Found(partition, path, entries.get().entries(), entries.get().hasMore()));
     Optional<String> resolved =
         resolve(reader(partition), path).filter(other -> !other.equals(path));
     if (resolved.isEmpty()) return Optional.empty();
-    return list(partition, resolved.get())
-        .map(found -> new Found(partition, resolved.get(), found));
+    return list(partition, resolved.get(), entriesMax)
+        .map(found -> new Found(partition, resolved.get(), found.entries(), found.hasMore()));
   }
 
   /**
@@ -224,19 +228,19 @@ final class PointFiles implements FileSystems.Disk {
   }
 
   /** Repairs a damaged file system if possible. Only the export changes, not the point. */
-  private Optional<List<FileEntry>> list(Partition partition, String path)
+  private Optional<DirectoryListing> list(Partition partition, String path, int entriesMax)
       throws IOException, InterruptedException, RefusedException {
     FileSystemReader reader = reader(partition);
     try {
-      return reader.list(path);
+      return reader.list(path, entriesMax);
     } catch (SevenZip.UnreadableException e) {
       if (!isExt(partition)) throw e;
       repair(partition);
     }
     try {
-      return reader(partition).list(path);
+      return reader(partition).list(path, entriesMax);
     } catch (SevenZip.UnreadableException e) {
-      return moveToAppliance(partition).list(path);
+      return moveToAppliance(partition).list(path, entriesMax);
     }
   }
 
@@ -277,7 +281,22 @@ final class PointFiles implements FileSystems.Disk {
   public Optional<String> copy(Partition partition, String path, FileSink sink)
       throws RefusedException, IOException, InterruptedException {
     try (Closeable _ = appliance.hold()) {
-      return reader(partition).copy(path, sink);
+      FileSystemReader reader = reader(partition);
+      if (!(reader instanceof SevenZip sevenZip)) return reader.copy(path, sink);
+      List<String> sparse = sevenZip.tooSparse(path);
+      if (sparse.isEmpty()) return reader.copy(path, sink);
+      if (sparse.contains(path)) {
+        boolean canMount =
+            appliance.isInstalled()
+                && MountedFileSystem.TYPES.contains(partition.type().orElseThrow());
+        return (canMount ? moveToAppliance(partition) : reader).copy(path, sink);
+      }
+      // The other files must not have to wait for an appliance.
+      return Optional.of(
+          "these files were skipped because of their huge holes: %s. Copy them one by one%s"
+              .formatted(
+                  Names.some(sparse),
+                  sevenZip.copy(path, sparse, sink).map(". %s"::formatted).orElse("")));
     }
   }
 

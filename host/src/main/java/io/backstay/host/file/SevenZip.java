@@ -1,5 +1,6 @@
 package io.backstay.host.file;
 
+import io.backstay.files.DirectoryListing;
 import io.backstay.files.FileEntry;
 import io.backstay.files.FileEntry.Kind;
 import io.backstay.files.FileSink;
@@ -53,6 +54,15 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
 
   private static final int COPY_BYTES = 1 << 18;
 
+  /** About a quarter of a minute of printing zeroes. */
+  private static final long HOLE_BYTES_MAX = 8L << 30;
+
+  /** A file is sparse if it is this many times larger than its data. Compression achieves less. */
+  private static final int SPARSE_RATIO = 100;
+
+  /** Their names must fit on a command line. */
+  private static final int SKIPPED_MAX = 200;
+
   /** 7-Zip does not recognise the file system. */
   static final class UnreadableException extends IOException {
     private static final long serialVersionUID = 1L;
@@ -63,21 +73,17 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   }
 
   @Override
-  public Optional<List<FileEntry>> list(String path) throws IOException, InterruptedException {
-    List<FileEntry> entries = new ArrayList<>();
+  public Optional<DirectoryListing> list(String path, int entriesMax)
+      throws IOException, InterruptedException {
+    DirectoryListing entries = new DirectoryListing(entriesMax);
     boolean found = path.isEmpty();
-    long characters = 0;
     try (Listing listing = new Listing(start(List.of("l", "-slt"), path, List.of()))) {
       for (Optional<Item> item; (item = listing.next()).isPresent(); ) {
         FileEntry entry = item.get().entry();
         Optional<String> below = FileSystemReader.relative(entry.path(), path);
         found |= below.isPresent();
         if (below.isEmpty() || below.get().contains("/")) continue;
-        if (below.get().isEmpty() && entry.kind() == Kind.DIRECTORY) continue;
-        entries.add(entry);
-        characters += entry.path().length() + entry.link().orElse("").length();
-        if (entries.size() > ENTRIES_MAX || characters > CHARACTERS_MAX)
-          throw FileSystemReader.tooManyEntries();
+        if (!below.get().isEmpty() || entry.kind() != Kind.DIRECTORY) entries.add(entry);
       }
     }
     return found ? Optional.of(entries) : Optional.empty();
@@ -85,11 +91,29 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
 
   @Override
   public Optional<String> link(String path) throws IOException, InterruptedException {
-    return list(path).stream()
-        .flatMap(List::stream)
+    return list(path, 1).stream()
+        .flatMap(listing -> listing.entries().stream())
         .filter(entry -> entry.path().equals(path))
         .flatMap(entry -> entry.link().stream())
         .findFirst();
+  }
+
+  /**
+   * The sparse files below a directory that would make its copy too slow. 7-Zip prints every byte
+   * of a hole, and a guest's user can create terabytes of holes without using any space.
+   */
+  List<String> tooSparse(String path) throws IOException, InterruptedException {
+    List<String> files = new ArrayList<>();
+    long holeBytes = 0;
+    try (Listing listing = new Listing(start(List.of("l", "-slt"), path, List.of()))) {
+      for (Optional<Item> item;
+          files.size() < SKIPPED_MAX && (item = listing.next()).isPresent(); ) {
+        if (holeBytes + item.get().holeBytes() > HOLE_BYTES_MAX)
+          files.add(item.get().entry().path());
+        else holeBytes += item.get().holeBytes();
+      }
+    }
+    return files;
   }
 
   /** Starts 7-Zip without wildcards, and without the alternate streams of NTFS. */
@@ -111,7 +135,13 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   @Override
   public Optional<String> copy(String path, FileSink sink)
       throws RefusedException, IOException, InterruptedException {
-    Attempt first = attempt(path, List.of(), sink);
+    return copy(path, List.of(), sink);
+  }
+
+  /** Like {@link #copy(String, FileSink)}, but leaves out some files. */
+  Optional<String> copy(String path, List<String> without, FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
+    Attempt first = attempt(path, without, sink);
     if (first.isAligned()) return first.problem();
     List<String> damaged =
         first
@@ -123,7 +153,8 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
             .toList();
     if (!damaged.isEmpty()) {
       sink.startOver();
-      if (attempt(path, damaged, sink).isAligned()) return Optional.of(first.ended().reason());
+      if (attempt(path, Stream.concat(without.stream(), damaged.stream()).toList(), sink)
+          .isAligned()) return Optional.of(first.ended().reason());
     }
     throw new IOException(
         "7-Zip could not read all of /%s: %s".formatted(path, first.ended().reason()));
@@ -137,7 +168,7 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
       boolean isAligned, UnprivilegedUser.Ended ended, Optional<String> skipped) {
     Optional<String> problem() {
       if (ended.exit() != 0) return Optional.of(ended.reason());
-      return skipped.map("'%s' has an invalid name"::formatted);
+      return skipped.map(GuestPaths::skipped);
     }
   }
 
@@ -197,8 +228,9 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   /**
    * @param mode such as "-rw-r--r--"; empty if the file system has none
    * @param inode present for a file with several names
+   * @param holeBytes 0 unless the file is sparse
    */
-  private record Item(FileEntry entry, String mode, Optional<String> inode) {
+  private record Item(FileEntry entry, String mode, Optional<String> inode, long holeBytes) {
     /** Devices, pipes and sockets. */
     boolean isSpecial() {
       return !mode.isEmpty() && "bcps".indexOf(mode.charAt(0)) >= 0;
@@ -219,7 +251,16 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
   /** Parses the output of {@code 7zz l -slt}, which lists a directory recursively. */
   private static final class Listing implements Closeable {
     private static final Set<String> FIELDS =
-        Set.of("Path", "Folder", "Size", "Modified", "Mode", "Symbolic Link", "iNode", "Links");
+        Set.of(
+            "Path",
+            "Folder",
+            "Size",
+            "Packed Size",
+            "Modified",
+            "Mode",
+            "Symbolic Link",
+            "iNode",
+            "Links");
 
     private final UnprivilegedUser.Program program;
     private boolean began;
@@ -251,19 +292,20 @@ record SevenZip(UnprivilegedUser sandboxUser, String program, Path disk)
           link.isPresent()
               ? Kind.LINK
               : "+".equals(fields.get("Folder")) ? Kind.DIRECTORY : Kind.FILE;
+      long size = size(fields.getOrDefault("Size", ""));
+      String packed = fields.getOrDefault("Packed Size", "");
+      boolean isSparse =
+          kind == Kind.FILE && !packed.isEmpty() && size / SPARSE_RATIO > size(packed);
       return new Item(
           new FileEntry(
-              fields.get("Path"),
-              kind,
-              size(fields.getOrDefault("Size", "")),
-              time(fields.getOrDefault("Modified", "")),
-              link),
+              fields.get("Path"), kind, size, time(fields.getOrDefault("Modified", "")), link),
           fields.getOrDefault("Mode", ""),
           Optional.ofNullable(fields.get("iNode"))
               .filter(inode ->
                   kind == Kind.FILE
                       && size(inode) > 0
-                      && size(fields.getOrDefault("Links", "")) > 1));
+                      && size(fields.getOrDefault("Links", "")) > 1),
+          isSparse ? size - size(packed) : 0);
     }
 
     @Override

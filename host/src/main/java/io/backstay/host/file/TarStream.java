@@ -41,10 +41,13 @@ record TarStream(InputStream in, String top, Map<String, String> inodes) {
   /**
    * Skips devices and pipes.
    *
+   * @return the first entry that was skipped because its path is too long
    * @throws EOFException if the archive is incomplete
    */
-  void sendTo(FileSink sink) throws RefusedException, IOException, InterruptedException {
+  Optional<String> sendTo(FileSink sink)
+      throws RefusedException, IOException, InterruptedException {
     Map<String, String> fields = new HashMap<>();
+    Optional<String> skipped = Optional.empty();
     for (byte[] header; (header = read(BLOCK_BYTES))[0] != 0; ) {
       if (header[156] == 'x') {
         fields = records(octal(header, 124, 12));
@@ -55,6 +58,14 @@ record TarStream(InputStream in, String top, Map<String, String> inodes) {
       fields.putIfAbsent("size", Long.toString(octal(header, 124, 12)));
       fields.putIfAbsent("mtime", Long.toString(octal(header, 136, 12)));
       int mode = (int) octal(header, 100, 8) & 0777;
+      if (name(fields).length() > GuestPaths.CHARACTERS_MAX) {
+        if (skipped.isEmpty()) skipped = Optional.of(name(fields));
+        long size = number(fields.get("size"));
+        in.skipNBytes(size);
+        skipPadding(size);
+        fields.clear();
+        continue;
+      }
       switch (header[156]) {
         case '0' -> sendFile(fields, mode, sink);
         case '2' -> sink.begin(entry(fields, Kind.LINK, 0), mode);
@@ -64,6 +75,7 @@ record TarStream(InputStream in, String top, Map<String, String> inodes) {
       }
       fields.clear();
     }
+    return skipped;
   }
 
   private void sendFile(Map<String, String> fields, int mode, FileSink sink)

@@ -10,6 +10,7 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -20,12 +21,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the programs that read one point's file systems. A malicious guest can craft a file system
  * that exploits these programs, so they run under a user id that owns nothing on this host and that
  * differs for each open point. Only root can switch users; for anyone else, the programs run as the
- * calling user. A program is killed when the thread that started it ends.
+ * calling user. They have no network, a low priority, and limits on memory and CPU time. A program
+ * is killed when the thread that started it ends.
  */
 final class UnprivilegedUser {
   static final String SCRATCH = "vm";
@@ -38,6 +43,14 @@ final class UnprivilegedUser {
   private static final int ERROR_BYTES_MAX = 1 << 16;
   private static final int REASON_CHARACTERS_MAX = 1000;
 
+  /** Enough for an appliance, and for 7-Zip with ten million files. */
+  private static final long MEMORY_BYTES_MAX = 4L << 30;
+
+  /** Enough to copy terabytes. A program that loops without output is stopped much sooner. */
+  private static final Duration CPU_TIME_MAX = Duration.ofHours(12);
+
+  private static final Logger LOG = LoggerFactory.getLogger(UnprivilegedUser.class);
+
   /** Decodes octal escapes. Java cannot pass arbitrary bytes, and in the C locale only ASCII. */
   private static final String UNESCAPE =
       "for a do shift; set -- \"$@\" \"$(printf %b \"$a\")\"; done; exec \"$@\"";
@@ -47,19 +60,35 @@ final class UnprivilegedUser {
   private final Tools tools;
   private final Path directory;
   private final Optional<Integer> id;
+  private final List<String> isolation;
   private final Set<Process> running = ConcurrentHashMap.newKeySet();
 
-  private UnprivilegedUser(Tools tools, Path directory, Optional<Integer> id) {
+  private UnprivilegedUser(Tools tools, Path directory, Optional<Integer> id)
+      throws IOException, InterruptedException {
     this.tools = tools;
     this.directory = directory;
     this.id = id;
+    this.isolation = withoutNetwork();
+  }
+
+  /** The command that starts a program in an empty network namespace, if the host permits that. */
+  private List<String> withoutNetwork() throws IOException, InterruptedException {
+    List<String> options =
+        id.isPresent() ? List.of("--net") : List.of("--map-current-user", "--net");
+    if (tools.succeeds(
+        "unshare", Stream.concat(options.stream(), Stream.of("true")).toArray(String[]::new)))
+      return Stream.concat(Stream.of(tools.path("unshare")), options.stream()).toList();
+    LOG.warn(
+        "this host permits no network namespaces, so the readers of files can use the network");
+    return List.of();
   }
 
   /**
    * @param directory an owner-only directory, which the programs may then enter but not change
    * @param number selects the user id
    */
-  static UnprivilegedUser of(Tools tools, Path directory, long number) throws IOException {
+  static UnprivilegedUser of(Tools tools, Path directory, long number)
+      throws IOException, InterruptedException {
     if (!System.getProperty("user.name").equals("root"))
       return new UnprivilegedUser(tools, directory, Optional.empty());
     int id = FIRST_ID + (int) (number % IDS);
@@ -155,8 +184,15 @@ final class UnprivilegedUser {
 
   private ProcessBuilder builder(String program, List<String> arguments, String groups)
       throws IOException {
-    List<String> command =
-        new ArrayList<>(List.of(tools.path("setpriv"), "--no-new-privs", "--pdeathsig=KILL"));
+    List<String> command = new ArrayList<>(isolation);
+    command.addAll(
+        List.of(
+            tools.path("prlimit"),
+            "--data=" + MEMORY_BYTES_MAX,
+            "--cpu=" + CPU_TIME_MAX.toSeconds(),
+            "--core=0"));
+    command.addAll(
+        List.of(tools.path("nice"), tools.path("setpriv"), "--no-new-privs", "--pdeathsig=KILL"));
     id.ifPresent(user ->
         command.addAll(
             List.of(
@@ -225,7 +261,7 @@ final class UnprivilegedUser {
 
     /**
      * The next line; empty at the end. A carriage return does not end a line, because names can
-     * contain one.
+     * contain one. A line of more than 64 KiB loses its middle.
      */
     Optional<String> line() throws IOException {
       for (int at = from; ; at++) {
@@ -233,7 +269,8 @@ final class UnprivilegedUser {
           System.arraycopy(buffer, from, buffer, 0, to - from);
           at -= from;
           from = 0;
-          if (at == buffer.length) throw new IOException("a name in the file system is too long");
+          // Keep the beginning of an overlong line, and overwrite the rest.
+          if (at == buffer.length) at = buffer.length / 2;
           int read = output().read(buffer, at, buffer.length - at);
           to = at + Math.max(0, read);
           if (read < 0) return Optional.empty();

@@ -1,6 +1,7 @@
 package io.backstay.host.group;
 
 import io.backstay.device.FileDirectory;
+import io.backstay.device.SmallFile;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.RefusedException;
@@ -80,7 +81,7 @@ public final class KitCopies {
     last = Optional.of(newest);
     for (Path copy : places()) {
       if (Files.exists(copy)) {
-        byte[] former = Files.readAllBytes(copy);
+        byte[] former = SmallFile.read(copy);
         if (isSame(former, key, newest)) continue;
         // Keep a kit that does not match the stored key: somebody may know its passphrase.
         if (!RecoveryKit.isOf(key, former))
@@ -148,6 +149,13 @@ public final class KitCopies {
     }
   }
 
+  /** The content of the existing kits that a passphrase protects, newest first. */
+  public static List<byte[]> withPassphrase(Layout layout) throws IOException {
+    List<byte[]> kits = new ArrayList<>();
+    for (Path file : files(layout)) kits.add(SmallFile.read(file));
+    return kits.stream().filter(RecoveryKit::hasPassphrase).toList();
+  }
+
   /** The newest kit that can be decrypted with the group's own key. */
   static Optional<RecoveryKit> newest(Layout layout) throws IOException {
     Optional<KitKey> key = KitKey.read(layout.directory());
@@ -155,7 +163,7 @@ public final class KitCopies {
     List<RecoveryKit> kits = new ArrayList<>();
     for (Path file : files(layout)) {
       try {
-        kits.add(RecoveryKit.decrypted(Files.readAllBytes(file), key.get()));
+        kits.add(RecoveryKit.decrypted(SmallFile.read(file), key.get()));
       } catch (RefusedException e) {
         LOG.debug("{} is not used: {}", file, e.refusal().message());
       }

@@ -2,12 +2,12 @@ package io.backstay.host.group;
 
 import io.backstay.authority.Pem;
 import io.backstay.client.status.Host;
+import io.backstay.device.SmallFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -49,7 +49,7 @@ public record MachineCertificates(Layout layout, GroupFile group) {
 
   private Instant end(String server) throws IOException {
     Path file = layout.certificates().resolve(server + ".crt");
-    X509Certificate certificate = Pem.certificate(Files.readAllBytes(file), file.toString());
+    X509Certificate certificate = Pem.certificate(SmallFile.read(file), file.toString());
     return certificate.getNotAfter().toInstant();
   }
 }

@@ -2,6 +2,7 @@ package io.backstay.host.group;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
+import io.backstay.device.SmallFile;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.NodeList;
 import io.backstay.model.RefusedException;
@@ -12,7 +13,6 @@ import io.backstay.wire.Membership;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.UnaryOperator;
 
@@ -31,7 +31,7 @@ public record NodeLists(Layout layout, GroupFile group) {
 
   private String key(String certificate) throws IOException {
     Path file = layout.certificates().resolve(certificate + ".crt");
-    return PeerUri.key(Pem.certificate(Files.readAllBytes(file), file.toString()));
+    return PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString()));
   }
 
   public Signed sign(NodeList list) throws IOException {

@@ -50,7 +50,7 @@ public record Operators(Layout layout) {
   public static List<String> keys(OperatorFiles files) throws IOException {
     List<String> keys = new ArrayList<>();
     for (Path file : List.of(files.certificate(), files.signing().certificate()))
-      keys.add(PeerUri.key(Pem.certificate(Files.readAllBytes(file), file.toString())));
+      keys.add(PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString())));
     return keys;
   }
 }

@@ -3,6 +3,7 @@ package io.backstay.host.kit;
 import io.backstay.authority.Authority;
 import io.backstay.authority.Pem;
 import io.backstay.device.FileDirectory;
+import io.backstay.files.GuestPaths;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -19,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.GeneralSecurityException;
 import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -29,6 +31,7 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
 import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 import javax.crypto.AEADBadTagException;
@@ -59,6 +62,8 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
   private static final List<String> KEPT =
       List.of("group.json", "ca", "certs", "configs", "operator", "notify.json");
   private static final String MADE = "made";
+
+  private static final int UNPACKED_BYTES_MAX = 96 << 20;
 
   private static final String DAMAGED = ".damaged";
 
@@ -176,6 +181,24 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
             .next("restore the group's directory from a backup of the host"));
   }
 
+  /** Whether the file is a kit that a passphrase protects. */
+  public static boolean hasPassphrase(byte[] file) {
+    return file.length > HEADER_BYTES
+        && Arrays.equals(file, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
+        && !KitKey.hasNoPassphrase(
+            Arrays.copyOfRange(file, MAGIC.length, MAGIC.length + KitKey.SALT_BYTES));
+  }
+
+  /** Whether the kit is intact, and the key decrypts it. */
+  public static boolean opens(KitKey key, byte[] file) throws IOException {
+    try {
+      open(file, key);
+      return true;
+    } catch (RefusedException e) {
+      return false;
+    }
+  }
+
   /** Whether the kit was encrypted with this key. Works even if only the header is intact. */
   public static boolean isOf(KitKey key, byte[] file) {
     return file.length >= HEADER_BYTES
@@ -189,13 +212,33 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
    */
   public static RecoveryKit decrypted(byte[] file, KitKey key)
       throws RefusedException, IOException {
+    return unpacked(open(file, key));
+  }
+
+  /**
+   * @throws RefusedException {@code corrupt} if the archive is invalid or too large, or if a name
+   *     leads out of the group's directory
+   */
+  static RecoveryKit unpacked(byte[] zipped) throws RefusedException {
     SortedMap<String, byte[]> files = new TreeMap<>();
-    try (ZipInputStream zip = new ZipInputStream(new ByteArrayInputStream(open(file, key)))) {
-      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry())
-        files.put(entry.getName(), zip.readAllBytes());
+    int room = UNPACKED_BYTES_MAX;
+    try (ZipInputStream zip = new ZipInputStream(new ByteArrayInputStream(zipped))) {
+      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+        byte[] content = zip.readNBytes(room + 1);
+        room -= content.length + entry.getName().length();
+        if (room < 0 || entry.getName().isEmpty() || !GuestPaths.isNormal(entry.getName()))
+          throw new ZipException("an entry is too large or has an invalid name");
+        files.put(entry.getName(), content);
+      }
+      if (!files.containsKey(MADE)) throw new ZipException("it has no time");
+      return new RecoveryKit(
+          Instant.parse(new String(files.remove(MADE), StandardCharsets.US_ASCII)), files);
+    } catch (IOException | IllegalArgumentException | DateTimeParseException e) {
+      throw new RefusedException(
+          Refusal.of(RefusalCode.CORRUPT, "the content of the recovery kit is invalid")
+              .found(String.valueOf(e.getMessage()))
+              .next("try another copy of the kit"));
     }
-    byte[] made = files.remove(MADE);
-    return new RecoveryKit(Instant.parse(new String(made, StandardCharsets.US_ASCII)), files);
   }
 
   private static byte[] open(byte[] file, KitKey key) throws RefusedException, IOException {
@@ -258,7 +301,7 @@ public record RecoveryKit(Instant made, SortedMap<String, byte[]> files) {
     if (!file.startsWith(group))
       throw new IOException("the kit contains a path outside the group's directory: " + name);
     boolean isThere = Files.exists(file);
-    if (isThere && Arrays.equals(Files.readAllBytes(file), files.get(name))) return false;
+    if (isThere && Arrays.equals(KeptFile.read(file), files.get(name))) return false;
     if (isThere)
       Files.move(
           file,

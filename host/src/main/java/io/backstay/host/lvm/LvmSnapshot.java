@@ -3,37 +3,33 @@ package io.backstay.host.lvm;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.seam.BlockDevice;
 import io.backstay.seam.CannotFreezeException;
-import io.backstay.seam.Gate;
 import io.backstay.seam.Guard;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * An open snapshot, which is removed when it is closed. If it runs out of space, reads fail with a
  * {@link CannotFreezeException}, and its origin is not affected.
  */
 final class LvmSnapshot implements BlockDevice {
-  private static final Logger LOG = LoggerFactory.getLogger(LvmSnapshot.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
   private final LogicalVolume snapshot;
   private final BlockDevice device;
   private final GuardProcess guard;
-  private final Gate closing;
+  private volatile Optional<PeriodicTask> watcher = Optional.empty();
   private final Guard lock = new Guard();
   private boolean closed;
   private Optional<LogicalVolume> fullPool = Optional.empty();
 
-  private LvmSnapshot(LogicalVolume snapshot, BlockDevice device, GuardProcess guard, Time time) {
+  private LvmSnapshot(LogicalVolume snapshot, BlockDevice device, GuardProcess guard) {
     this.snapshot = snapshot;
     this.device = device;
     this.guard = guard;
-    this.closing = time.gate();
   }
 
   /**
@@ -45,23 +41,21 @@ final class LvmSnapshot implements BlockDevice {
       BlockDevice device,
       GuardProcess guard,
       Time time) {
-    LvmSnapshot open = new LvmSnapshot(snapshot, device, guard, time);
-    pool.ifPresent(thin -> time.fork("watch " + thin.fullName(), () -> open.watch(thin)));
+    LvmSnapshot open = new LvmSnapshot(snapshot, device, guard);
+    pool.ifPresent(thin -> open.watch(thin, time));
     return open;
   }
 
-  private void watch(LogicalVolume pool) {
-    try {
-      while (!closing.await(CHECK_INTERVAL)) {
-        try {
+  private void watch(LogicalVolume pool, Time time) {
+    PeriodicTask.Body check =
+        () -> {
           if (pool.isNearlyFull()) abandon(pool);
-        } catch (IOException e) {
-          LOG.warn("could not check the thin pool {}: {}", pool.fullName(), e.getMessage());
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+        };
+    watcher =
+        Optional.of(
+            new PeriodicTask(
+                time, "check the thin pool " + pool.fullName(), CHECK_INTERVAL, check));
+    watcher.get().start();
   }
 
   private void abandon(LogicalVolume pool) throws IOException {
@@ -140,7 +134,7 @@ final class LvmSnapshot implements BlockDevice {
     try (var _ = lock.hold()) {
       if (closed) return;
       closed = true;
-      closing.open();
+      watcher.ifPresent(PeriodicTask::stop);
       try {
         device.close();
       } finally {

@@ -510,7 +510,7 @@ public final class Group {
 
   private String key(ServerRecord server) throws IOException {
     Path file = layout.certificates().resolve(server.name() + ".crt");
-    return PeerUri.key(Pem.certificate(Files.readAllBytes(file), file.toString()));
+    return PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString()));
   }
 
   /**

@@ -4,6 +4,7 @@ import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogService;
 import io.backstay.catalog.RaftFiles;
 import io.backstay.device.FileDirectory;
+import io.backstay.device.PathHandle;
 import io.backstay.host.group.CatalogCopies;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Layout;
@@ -105,8 +106,7 @@ public final class LostCatalog {
     if (group.has(name)
         && isEmpty()
         && isReplicated()
-        && new ServerDirectory(layout, name).look().isEmpty())
-      RaftFiles.createEmpty(FileDirectory.at(Files.createDirectories(kept())));
+        && new ServerDirectory(layout, name).look().isEmpty()) createEmpty();
     // Other nodes learn who the members are from the first host. Its own node needs a copy.
     Path server = layout.serverDirectory(name);
     if (group.isOfFirstHost() && usesRaft() && !Files.exists(server.resolve(CatalogCopy.FILE)))
@@ -158,7 +158,8 @@ public final class LostCatalog {
               .attempted(attempted)
               .next("backstay up"));
     if (!isReplicated()) return beginFromNewest();
-    RaftFiles.createEmpty(emptied());
+    if (Files.exists(kept())) setAside(kept());
+    createEmpty();
     return Optional.empty();
   }
 
@@ -205,9 +206,11 @@ public final class LostCatalog {
     server.sync();
   }
 
-  private Directory emptied() throws IOException {
-    if (Files.exists(kept())) setAside(kept());
-    return FileDirectory.at(Files.createDirectories(kept()));
+  /** The catalog's user owns the server's directory, and could put a link there. */
+  private void createEmpty() throws IOException {
+    try (PathHandle directory = PathHandle.createDirectories(kept())) {
+      RaftFiles.createEmpty(FileDirectory.at(directory.path()));
+    }
   }
 
   /** The state in the node's own files, signed with its key. Empty if there are none. */

@@ -15,8 +15,7 @@ import org.slf4j.LoggerFactory;
  * file and shrinks it as the disk fills.
  */
 final class SharedRoom {
-  /** Twice the maximum size of the Temporal database's journal. */
-  private static final long FREE_BYTES_MIN = 8L << 20;
+  private static final long FREE_BYTES_MIN = 2 * DiskFacts.TEMPORAL_BYTES_MIN;
 
   private static final Logger LOG = LoggerFactory.getLogger(SharedRoom.class);
 

@@ -8,10 +8,13 @@ import io.backstay.host.group.Member;
 import io.backstay.host.group.OfferedInvitation;
 import io.backstay.host.group.ServerDirectory;
 import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.SupervisorTasks;
 import io.backstay.host.group.TemporalServer;
 import io.backstay.model.Refusal;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.seam.MonitoredTime;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -22,8 +25,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,26 +53,30 @@ public final class Supervisor {
   private static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
 
   private final Layout layout;
-  private final Runnable reporter;
+  private final Function<Time, PeriodicTask> reporter;
 
   private final Launch launch;
   private final Optional<Long> onlyWhile;
   private final ProcessTable table = ProcessTable.ofThisMachine();
   private final Processes processes;
-  private final Time time;
+  private final MonitoredTime time;
 
   /**
-   * @param reporter reports to the gateways; runs on its own thread until it is interrupted
+   * @param reporter starts the task that reports to the gateways
    * @param onlyWhile stop the group when this process exits
    */
   public Supervisor(
-      Layout layout, Runnable reporter, Launch launch, Optional<Long> onlyWhile, Time time) {
+      Layout layout,
+      Function<Time, PeriodicTask> reporter,
+      Launch launch,
+      Optional<Long> onlyWhile,
+      Time time) {
     this.layout = layout;
     this.reporter = reporter;
     this.launch = launch;
     this.onlyWhile = onlyWhile;
     this.processes = new Processes(layout, table);
-    this.time = time;
+    this.time = new MonitoredTime(time);
   }
 
   /**
@@ -144,10 +151,11 @@ public final class Supervisor {
             joining.toArray(String[]::new));
     SideProcess notifications =
         side("notify", NOTIFY_EVERY, () -> Files.exists(layout.notifications()), "notify", "send");
-    List<Chore> chores = new ArrayList<>();
-    BiConsumer<String, Chore.Task> add = (name, task) -> chores.add(new Chore(name, task, time));
+    List<PeriodicTask> tasks = new ArrayList<>();
+    BiConsumer<String, PeriodicTask.Body> add =
+        (name, task) -> tasks.add(new PeriodicTask(time, name, Duration.ZERO, task));
     for (ProcessKeeper keeper : keepers) {
-      Chore.Task look =
+      PeriodicTask.Body look =
           keeper.name().equals(Member.TEMPORAL)
               ? new ActiveTemporal(layout, group, keeper, processes, time)::look
               : keeper::look;
@@ -159,7 +167,7 @@ public final class Supervisor {
     }
     // A first host that returns may find that another one has taken its place (rule C16).
     AtomicBoolean isFirst = new AtomicBoolean(group.isOfFirstHost());
-    BiConsumer<String, Chore.Task> addIfFirst =
+    BiConsumer<String, PeriodicTask.Body> addIfFirst =
         (name, task) ->
             add.accept(
                 name,
@@ -175,9 +183,10 @@ public final class Supervisor {
     addIfFirst.accept("admit invited hosts", invitations::look);
     addIfFirst.accept("update the other hosts", upkeep::look);
     if (group.hosts().isPresent()) {
-      add.accept(
-          "follow the catalog",
-          every(
+      tasks.add(
+          new PeriodicTask(
+              time,
+              "follow the catalog",
               HostRole.LOOK_EVERY,
               () -> {
                 role.look();
@@ -189,26 +198,21 @@ public final class Supervisor {
     add.accept("send notifications", notifications::look);
     add.accept("rotate the output files", () -> PrintedFiles.rotate(layout));
     for (ServerRecord gateway : group.servers(Role.GATEWAY))
-      add.accept(
-          "update the files of " + gateway.name(),
-          every(REFRESH_EVERY, () -> user.refresh(gateway.name())));
-    Thread reporting = time.fork("host reports", reporter);
+      tasks.add(
+          new PeriodicTask(
+              time,
+              "update the files of " + gateway.name(),
+              REFRESH_EVERY,
+              () -> user.refresh(gateway.name())));
+    PeriodicTask reporting = reporter.apply(time);
+    new SupervisorTasks(layout).startPublishing(time);
     while (onlyWhile.isEmpty() || other.filter(table::alive).isPresent()) {
-      for (Chore chore : chores) chore.run();
+      for (PeriodicTask task : tasks) task.runIfDue();
       time.sleep(LOOK_EVERY);
     }
-    reporting.interrupt();
+    reporting.cancel();
     LOG.info("process {} exited: stopping the group", onlyWhile.get());
     new Stop(processes, time).inOrder(Member.stopOrder(group), LOG::info);
-  }
-
-  private Chore.Task every(Duration interval, Chore.Task task) {
-    AtomicLong dueNanos = new AtomicLong(time.nanos() + interval.toNanos());
-    return () -> {
-      if (time.nanos() - dueNanos.get() < 0) return;
-      dueNanos.set(time.nanos() + interval.toNanos());
-      task.run();
-    };
   }
 
   private SideProcess side(

@@ -1,8 +1,8 @@
 package io.backstay.host.vm;
 
+import io.backstay.device.PathHandle;
 import io.backstay.model.MachineFacts;
 import io.backstay.seam.CannotFreezeException;
-import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -105,24 +105,39 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
               .allMatch(kind -> VirtualMachine.attribute(source, kind).isEmpty());
       if (VirtualMachine.isWritable(drive.getValue()) || isEmpty || excluded.contains(target))
         continue;
-      Optional<File> image = VirtualMachine.attribute(source, "file").map(File::new);
+      Optional<Path> image = VirtualMachine.attribute(source, "file").map(Path::of);
+      Optional<Long> size = image.flatMap(Accessories::size);
       boolean isRaw =
           VirtualMachine.attribute(VirtualMachine.first(drive.getValue(), "driver"), "type")
               .orElse("raw")
               .equals("raw");
       if (image.isEmpty() || !isRaw)
         omit(target, "this read-only drive is not backed up, because it is not a raw file");
-      else if (!image.get().isFile() || !image.get().canRead())
-        omit(target, "%s is not backed up, because it cannot be read".formatted(image.get()));
-      else if (image.get().length() > room)
+      else if (size.isEmpty())
+        omit(
+            target,
+            "%s is not backed up, because it cannot be read, or is behind another user's symbolic link"
+                .formatted(image.get()));
+      else if (size.get() > room)
         omit(
             target,
             "%s is not backed up, because read-only images are limited to %d MiB for each VM"
                 .formatted(image.get(), MEDIA_BYTES_MAX >> 20));
       else {
-        room -= image.get().length();
-        files.put(Bundle.MEDIA + target, image.get().toPath());
+        room -= size.get();
+        files.put(Bundle.MEDIA + target, image.get());
       }
+    }
+  }
+
+  /** Empty unless it is a readable regular file. */
+  private static Optional<Long> size(Path image) {
+    try (PathHandle file = PathHandle.fileOrDevice(image)) {
+      return file.isBlockDevice() || !Files.isReadable(file.path())
+          ? Optional.empty()
+          : Optional.of(Files.size(file.path()));
+    } catch (IOException e) {
+      return Optional.empty();
     }
   }
 
@@ -161,19 +176,19 @@ record Accessories(Map<String, Path> files, List<MachineFacts.Omission> omission
    */
   SortedMap<String, byte[]> read() throws IOException {
     SortedMap<String, byte[]> content = new TreeMap<>();
-    for (Map.Entry<String, Path> file : files.entrySet()) {
+    for (Map.Entry<String, Path> file : files.entrySet())
       // QEMU and swtpm own their files, and could replace one with a link to a secret (rule U5).
-      Path path =
-          file.getKey().startsWith(Bundle.MEDIA) ? file.getValue().toRealPath() : file.getValue();
-      content.put(file.getKey(), settled(path));
-    }
+      try (PathHandle handle = PathHandle.fileOrDevice(file.getValue())) {
+        if (handle.isBlockDevice()) throw new IOException(handle + " has become a block device");
+        content.put(file.getKey(), settled(handle));
+      }
     return content;
   }
 
-  private static byte[] settled(Path file) throws IOException {
+  private static byte[] settled(PathHandle file) throws IOException {
     byte[] before = null;
     for (int i = 0; i < READS_MAX; i++)
-      try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+      try (InputStream in = Files.newInputStream(file.path())) {
         byte[] now = in.readNBytes(Bundle.FILES_BYTES_MAX - (int) MEDIA_BYTES_MAX);
         if (in.read() >= 0)
           throw new CannotFreezeException(

@@ -5,9 +5,9 @@ import io.backstay.host.vm.Libvirt.QemuCommand;
 import io.backstay.host.vm.Libvirt.Seen;
 import io.backstay.host.vm.VirtualMachine.Disk;
 import io.backstay.nbd.ChangedRanges;
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.seam.FrozenDisk;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -114,7 +114,17 @@ final class Bitmaps {
   private static QemuCommand add(String node, String name, boolean records) {
     return new QemuCommand(
         "block-dirty-bitmap-add",
-        Map.of("node", node, "name", name, "persistent", false, "disabled", !records));
+        Map.of(
+            "node",
+            node,
+            "name",
+            name,
+            "granularity",
+            BLOCK_BYTES,
+            "persistent",
+            false,
+            "disabled",
+            !records));
   }
 
   private static QemuCommand merge(String node, String target, Object source) {
@@ -148,9 +158,9 @@ final class Bitmaps {
    * The ranges of the disk that may have changed between an earlier backup moment and this one.
    * Call it only after this moment was captured.
    *
-   * @param nbd the address at which QEMU serves the disks
+   * @param nbd the server through which QEMU exports the disks
    */
-  Optional<FrozenDisk.Changes> since(String id, String target, SocketAddress nbd) {
+  Optional<FrozenDisk.Changes> since(String id, String target, NbdEndpoint nbd) {
     Node node = nodes.get(target);
     if (node == null || !node.bitmaps().contains(prefix + id)) return Optional.empty();
     try {
@@ -191,7 +201,7 @@ final class Bitmaps {
    *
    * @param copy name for the copy; must not be in use on another disk of the VM
    */
-  private Optional<ChangedRanges> read(Node node, String name, String copy, SocketAddress nbd)
+  private Optional<ChangedRanges> read(Node node, String name, String copy, NbdEndpoint nbd)
       throws IOException {
     try {
       Seen seen =
@@ -214,7 +224,7 @@ final class Bitmaps {
                       "bitmaps",
                       List.of(copy))));
       return isTrusted(seen, node, name)
-          ? Optional.of(ChangedRanges.read(nbd, copy, copy))
+          ? Optional.of(ChangedRanges.read(nbd, copy, copy, BLOCK_BYTES))
           : Optional.empty();
     } finally {
       qemu(

@@ -15,6 +15,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Servers;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -88,6 +89,24 @@ final class BorrowedDisk implements Export {
       at = extent.to();
     }
     return data;
+  }
+
+  /** Whether the point has no data in this range, which may extend beyond its end. */
+  boolean isHole(long from, long to) throws IOException {
+    try {
+      for (long at = from; at < Math.min(to, disk.sizeBytes()); ) {
+        Reply.BorrowedExtent cached = known;
+        Reply.BorrowedExtent extent = cached.from() <= at && at < cached.to() ? cached : map(at);
+        if (!extent.hole()) return false;
+        at = extent.to();
+      }
+      return true;
+    } catch (RefusedException e) {
+      throw new IOException(e.getMessage(), e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while reading " + disk.volume());
+    }
   }
 
   private void read(long offset, ByteBuffer into)

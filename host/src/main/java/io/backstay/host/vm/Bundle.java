@@ -28,6 +28,7 @@ import java.util.zip.ZipOutputStream;
  * <pre>
  *   0        the definition in UTF-8, padded with zeroes
  *   256 KiB  a ZIP file; absent in the points of early releases
+ *              autostart      empty; present if the VM starts when its host boots
  *              media/TARGET   a small CD image
  *              disks          the targets that belong to the moment, one per line
  *              nvram          the UEFI variables
@@ -39,6 +40,7 @@ import java.util.zip.ZipOutputStream;
  */
 record Bundle(Definition definition, Optional<Set<String>> disks, SortedMap<String, byte[]> files) {
   static final int SIZE_BYTES = 32 << 20;
+  static final String AUTOSTART = "autostart";
   static final String NVRAM = "nvram";
   static final String MEDIA = "media/";
   static final String TPM = "tpm/";
@@ -47,11 +49,15 @@ record Bundle(Definition definition, Optional<Set<String>> disks, SortedMap<Stri
   static final int FILES_BYTES_MAX = 96 << 20;
 
   private static final int XML_BYTES = 1 << 18;
+
+  /** Counted for each entry, which limits their number. */
+  private static final int ENTRY_BYTES = 4096;
+
   private static final String DISKS = "disks";
 
   /** A point may come from a compromised host, so no name may lead out of a directory. */
   private static final Pattern FILE =
-      Pattern.compile("nvram|media/\\w{1,32}|tpm/\\w[\\w.-]{0,63}/\\w[\\w.-]{0,63}");
+      Pattern.compile("autostart|nvram|media/\\w{1,32}|tpm/\\w[\\w.-]{0,63}/\\w[\\w.-]{0,63}");
 
   /** The same for all entries, so that unchanged files give unchanged bytes. */
   private static final LocalDateTime WRITTEN = LocalDateTime.of(2000, 1, 1, 0, 0);
@@ -70,16 +76,23 @@ record Bundle(Definition definition, Optional<Set<String>> disks, SortedMap<Stri
         new ZipInputStream(new ByteArrayInputStream(bytes, start, bytes.length - start))) {
       for (ZipEntry entry; (entry = zip.getNextEntry()) != null; ) {
         byte[] content = zip.readNBytes(room + 1);
-        room -= content.length;
+        room -= content.length + ENTRY_BYTES;
         if (room < 0 || !entry.getName().equals(DISKS) && !isValid(entry.getName()))
           throw new ZipException("an entry is too large or has an invalid name");
         files.put(entry.getName(), content);
       }
+    } catch (IllegalArgumentException e) {
+      throw new ZipException("the name of an entry is not UTF-8");
     }
     Optional<Set<String>> disks =
         Optional.ofNullable(files.remove(DISKS))
             .map(list -> Set.copyOf(new String(list, StandardCharsets.UTF_8).lines().toList()));
     return new Bundle(definition, disks, files);
+  }
+
+  /** Whether there are UEFI variables, a TPM's state or CD images. */
+  boolean hasState() {
+    return files.keySet().stream().anyMatch(name -> !name.equals(AUTOSTART));
   }
 
   static boolean isValid(String name) {

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Decides which virtual machines of this host are backed up, and into which volumes (rule V14). A
@@ -132,11 +133,20 @@ record Coverage(String self, List<Inventory.Seen> present, MachineSettings.Conte
         choice.map(MachineSettings.Choice::archives).orElse(List.of()),
         disks,
         seen.accessories().words(),
-        seen.accessories().omissions().stream()
+        Stream.concat(seen.accessories().omissions().stream(), failures(machine))
             .filter(one -> !excluded.contains(one.part()))
             .toList(),
         Optional.ofNullable(settings.shortages().get(machine.uuid())),
         Optional.ofNullable(settings.rehearsals().get(prefix)));
+  }
+
+  private Stream<MachineFacts.Omission> failures(VirtualMachine machine) {
+    return Stream.concat(
+            machine.disks().stream().map(VirtualMachine.Disk::target), Stream.of(VmDisk.DEFINITION))
+        .flatMap(target ->
+            Stream.ofNullable(settings.failures().get(new VmDisk(machine.uuid(), target).path()))
+                .map(failure ->
+                    new MachineFacts.Omission(target, "its last backup failed: " + failure)));
   }
 
   /**

@@ -75,12 +75,13 @@ final class Cut {
     if (targets.contains(VmDisk.DEFINITION)) {
       Set<String> excluded = settings.get().excluded(machine.uuid());
       var accessories = Accessories.of(described.current(), libvirt.home(), excluded).read();
+      if (described.autostart()) accessories.put(Bundle.AUTOSTART, new byte[0]);
       definition =
           Optional.of(new Bundle(described.definition(), Optional.of(expected), accessories));
     }
     FrozenDisks frozen =
         machine.isRunning() && !disks.isEmpty()
-            ? RunningDisks.freeze(libvirt, settings, owner, machine, disks, id)
+            ? RunningDisks.freeze(libvirt, settings, owner, machine, disks, id, time)
             : StoppedDisks.show(libvirt, files, machine, disks);
     // Read the clock after the capture, so that no data in a point is newer than the point's time.
     Instant now = time.now().truncatedTo(ChronoUnit.MILLIS);
@@ -131,7 +132,7 @@ final class Cut {
     if (target.equals(VmDisk.DEFINITION))
       return new OpenDisk(target, definition.orElseThrow().disk(), over);
     frozen.check();
-    NbdSource reader = NbdSource.connect(frozen.address(target), target);
+    NbdSource reader = NbdSource.connect(frozen.server(target), target);
     readers.add(reader);
     return new OpenDisk(target, reader, over);
   }

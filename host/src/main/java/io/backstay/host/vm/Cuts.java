@@ -8,6 +8,7 @@ import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk;
 import io.backstay.seam.Guard;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.seam.UnusablePathException;
 import java.io.IOException;
@@ -69,6 +70,20 @@ final class Cuts {
    * @param together targets of all disks being backed up, including this one
    */
   FrozenDisk freeze(VmDisk disk, List<String> together) throws IOException {
+    try {
+      FrozenDisk frozen = capture(disk, together);
+      settings.update(all -> all.failures().remove(disk.path()));
+      return frozen;
+    } catch (CannotFreezeException e) {
+      // Without a schedule, no late backup would reveal the failure. Shortages have their own
+      // finding.
+      if (!settings.get().shortages().containsKey(disk.uuid()))
+        settings.update(all -> all.failures().put(disk.path(), e.getMessage()));
+      throw e;
+    }
+  }
+
+  private FrozenDisk capture(VmDisk disk, List<String> together) throws IOException {
     try (var _ = lock(disk.uuid())) {
       Optional<FrozenDisk> again = again(disk);
       if (again.isPresent()) return again.get();
@@ -92,7 +107,7 @@ final class Cuts {
       expected.removeIf(target -> machine.disk(target).isEmpty());
       Cut cut = begin(described, targets, expected);
       open.put(disk.uuid(), cut);
-      time.fork("moment of " + machine.name(), () -> watch(disk.uuid(), cut));
+      new Expiry(machine, cut).task.start();
       return opened(cut, disk);
     }
   }
@@ -160,21 +175,30 @@ final class Cuts {
     }
   }
 
-  /** Closes a cut that is no longer used: an open cut slows the guest and takes up disk space. */
-  private void watch(String uuid, Cut cut) {
-    try {
-      long usedNanos = time.nanos();
-      while (true) {
-        time.sleep(LOOK_EVERY);
-        try (var _ = lock(uuid)) {
-          if (open.get(uuid) != cut) return;
-          if (cut.isRead()) usedNanos = time.nanos();
-          Duration wait = cut.isInterrupted() ? FOR_INTERRUPTED : FOR_OTHERS;
-          if (time.nanos() - usedNanos > wait.toNanos()) end(uuid, cut);
-        }
+  /**
+   * Closes the cuts that are no longer used: an open cut slows the guest and takes up disk space.
+   */
+  private final class Expiry {
+    private final String uuid;
+    private final Cut cut;
+    private final PeriodicTask task;
+    private long usedNanos = time.nanos();
+
+    Expiry(VirtualMachine machine, Cut cut) {
+      this.uuid = machine.uuid();
+      this.cut = cut;
+      this.task =
+          new PeriodicTask(
+              time, "release the backup of " + machine.name(), LOOK_EVERY, this::check);
+    }
+
+    private void check() {
+      try (var _ = lock(uuid)) {
+        if (cut.isRead()) usedNanos = time.nanos();
+        Duration wait = cut.isInterrupted() ? FOR_INTERRUPTED : FOR_OTHERS;
+        if (time.nanos() - usedNanos > wait.toNanos()) end(uuid, cut);
+        if (open.get(uuid) != cut) task.stop();
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 

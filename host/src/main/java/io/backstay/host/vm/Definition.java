@@ -99,12 +99,18 @@ record Definition(String xml) {
       for (String device : List.of("interface", "vsock", "redirdev", "smartcard", "shmem"))
         for (Element element : VirtualMachine.elements(domain, device))
           element.getParentNode().removeChild(element);
-      // Remove what the copy must not share with the original VM: QEMU arguments, security labels,
-      // persistent memory and a hardware TPM.
+      for (Element display : VirtualMachine.elements(domain, "graphics"))
+        if (Set.of("vnc", "spice").contains(display.getAttribute("type"))) {
+          List.of("listen", "socket", "port", "tlsPort", "websocket", "autoport")
+              .forEach(display::removeAttribute);
+          remove(display, "listen");
+          child(display, "listen").setAttribute("type", "none");
+        }
+      // Remove what the copy must not share with the original VM: QEMU arguments, security labels
+      // and a hardware TPM.
       for (Element element : VirtualMachine.elements(domain, "*"))
         if (element.getTagName().startsWith("qemu:")
             || element.getTagName().equals("seclabel")
-            || element.getAttribute("model").matches("nvdimm|virtio-pmem")
             || element.getTagName().equals("tpm")
                 && !VirtualMachine.attribute(VirtualMachine.first(element, "backend"), "type")
                     .equals(Optional.of("emulator"))) element.getParentNode().removeChild(element);
@@ -142,7 +148,11 @@ record Definition(String xml) {
       child(link, "link").setAttribute("state", "down");
     }
     // The sockets and the NVRAM file belong to the original; libvirt creates new ones.
-    for (Element nvram : VirtualMachine.elements(domain, "nvram")) nvram.setTextContent("");
+    for (Element nvram : VirtualMachine.elements(domain, "nvram")) {
+      nvram.setTextContent("");
+      nvram.removeAttribute("type");
+    }
+    protectOriginal(domain, disks.keySet());
     for (Element channel : VirtualMachine.elements(domain, "channel")) remove(channel, "source");
     // Otherwise, both VMs would write to the same file.
     for (String port : List.of("serial", "console", "parallel"))
@@ -161,6 +171,22 @@ record Definition(String xml) {
       display.setAttribute("autoport", "yes");
     }
     return new Definition(text(domain.getOwnerDocument()));
+  }
+
+  /** Leaves a copy no way to write to the original's drives, firmware, TPM or persistent memory. */
+  private static void protectOriginal(Element domain, Set<String> restored) {
+    drives(domain)
+        .forEach((target, drive) -> {
+          if (!restored.contains(target) && VirtualMachine.first(drive, "readonly").isEmpty())
+            child(drive, "readonly");
+        });
+    for (Element loader : VirtualMachine.elements(domain, "loader"))
+      if (loader.getAttribute("type").equals("pflash")) loader.setAttribute("readonly", "yes");
+    for (Element backend : VirtualMachine.elements(domain, "backend"))
+      if (backend.getAttribute("type").equals("emulator")) remove(backend, "source");
+    for (Element memory : VirtualMachine.elements(domain, "memory"))
+      if (memory.getAttribute("model").matches("nvdimm|virtio-pmem"))
+        memory.getParentNode().removeChild(memory);
   }
 
   /**
@@ -237,7 +263,8 @@ record Definition(String xml) {
   static Map<String, Element> drives(Element domain) {
     Map<String, Element> drives = new LinkedHashMap<>();
     for (Element devices : VirtualMachine.first(domain, "devices").stream().toList())
-      for (Element disk : VirtualMachine.elements(devices, "disk")) drives.put(target(disk), disk);
+      for (Element disk : VirtualMachine.children(devices))
+        if (disk.getTagName().equals("disk")) drives.put(target(disk), disk);
     return drives;
   }
 
@@ -268,11 +295,18 @@ record Definition(String xml) {
   }
 
   /**
-   * @param file a raw image, or a qcow2 overlay on top of the socket
+   * @param file an image file or a block device
    * @param socket serves the point over NBD, under the socket's file name; empty if the file holds
    *     all the data
    */
-  record NewDisk(Path file, Optional<Path> socket) {}
+  record NewDisk(Path file, Kind kind, Optional<Path> socket) {}
+
+  /** How a restored disk is stored. */
+  enum Kind {
+    RAW,
+    QCOW2,
+    BLOCK_DEVICE
+  }
 
   private static void insert(Element drive, Path file, String format) {
     drive.setAttribute("type", "file");
@@ -280,12 +314,19 @@ record Definition(String xml) {
     VirtualMachine.first(drive, "driver")
         .orElseGet(() -> child(drive, "driver"))
         .setAttribute("type", format);
+    if (!format.equals("qcow2"))
+      remove(VirtualMachine.first(drive, "driver").orElseThrow(), "metadata_cache");
     child(drive, "source").setAttribute("file", file.toString());
   }
 
   private static void use(Element disk, NewDisk newDisk) {
     disk.setAttribute("device", "disk");
-    insert(disk, newDisk.file(), newDisk.socket().isPresent() ? "qcow2" : "raw");
+    insert(disk, newDisk.file(), newDisk.kind() == Kind.QCOW2 ? "qcow2" : "raw");
+    if (newDisk.kind() == Kind.BLOCK_DEVICE) {
+      disk.setAttribute("type", "block");
+      remove(disk, "source");
+      child(disk, "source").setAttribute("dev", newDisk.file().toString());
+    }
     if (newDisk.socket().isEmpty()) return;
     Element below = child(disk, "backingStore");
     below.setAttribute("type", "network");

@@ -1,15 +1,15 @@
 package io.backstay.host.vm;
 
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
 import java.io.IOException;
-import java.net.SocketAddress;
 import java.util.Optional;
 
 /** Disks of a virtual machine as they were at one moment. Another program serves them over NBD. */
 interface FrozenDisks {
-  /** The address at which the disk is exported under its target name. */
-  SocketAddress address(String target);
+  /** The server that exports the disk under its target name. */
+  NbdEndpoint server(String target);
 
   /**
    * @throws IOException if the disks no longer reflect that moment

@@ -24,6 +24,7 @@ import org.w3c.dom.Text;
  * this one.
  */
 final class HostNeeds {
+  private static final String UNKNOWN = "unknown setting in ";
   private static final Set<String> COMMENTS = Set.of("title", "description", "metadata");
   private static final Set<String> HOST_DEVICES =
       Set.of(
@@ -35,7 +36,12 @@ final class HostNeeds {
           "lease",
           "script",
           "downscript");
-  private static final Set<String> PATH_ATTRIBUTES = Set.of("path", "file", "dev", "dir", "socket");
+  private static final Set<String> PATH_ATTRIBUTES =
+      Set.of("path", "file", "dev", "dir", "socket", "template", "evdev", "rendernode");
+
+  /** Elements whose text is a path, even if it has no slash. */
+  private static final Set<String> PATH_TEXTS =
+      Set.of("emulator", "loader", "nvram", "kernel", "initrd", "dtb", "backend", "path");
 
   /** Elements whose attribute {@code dev} names a device of the guest. */
   private static final Set<String> GUEST_DEVICES = Set.of("target", "boot", "guest");
@@ -56,14 +62,14 @@ final class HostNeeds {
 
   /**
    * The host devices, paths and QEMU arguments, each as a piece of the definition. Any value that
-   * looks like a path is listed unless it is known to be harmless.
+   * looks like a path is listed unless it is known to be harmless, and so is every unknown element.
    *
    * @param ours whether a path is one of the restore's new files
    */
   SortedSet<String> resources(Predicate<String> ours) throws IOException {
     SortedSet<String> found = new TreeSet<>();
-    for (Element child : children(domain))
-      if (!COMMENTS.contains(child.getTagName())) collect(child, ours, found);
+    for (Element child : VirtualMachine.children(domain))
+      if (!COMMENTS.contains(child.getTagName())) collect(child, true, ours, found);
     return found;
   }
 
@@ -72,6 +78,7 @@ final class HostNeeds {
    */
   static boolean isShareable(String resource) {
     return Stream.of(
+            UNKNOWN,
             "disk: ",
             "os: <kernel",
             "os: <initrd",
@@ -87,13 +94,25 @@ final class HostNeeds {
     return VirtualMachine.elements(domain, "*").stream().flatMap(HostNeeds::paths).anyMatch(test);
   }
 
-  private static void collect(Element element, Predicate<String> ours, Set<String> found)
+  /**
+   * @param isParentKnown false below an element that is already listed as a whole
+   */
+  private static void collect(
+      Element element, boolean isParentKnown, Predicate<String> ours, Set<String> found)
       throws IOException {
     if (isHostDevice(element, ours)
         || paths(element).anyMatch(ours.negate().and(path -> !isHarmless(element, path)))) {
-      String piece = Definition.text(element).replaceAll(">\\s+<", "><").replace('"', '\'');
-      found.add(element.getParentNode().getNodeName() + ": " + piece);
-    } else for (Element child : children(element)) collect(child, ours, found);
+      found.add(describe(element));
+      return;
+    }
+    boolean isKnown = isParentKnown && DefinitionSchema.isKnown(element);
+    if (isParentKnown && !isKnown) found.add(UNKNOWN + describe(element));
+    for (Element child : VirtualMachine.children(element)) collect(child, isKnown, ours, found);
+  }
+
+  private static String describe(Element element) throws IOException {
+    String piece = Definition.text(element).replaceAll(">\\s+<", "><").replace('"', '\'');
+    return element.getParentNode().getNodeName() + ": " + piece;
   }
 
   private static boolean isHostDevice(Element element, Predicate<String> ours) {
@@ -105,7 +124,9 @@ final class HostNeeds {
       case "backend" ->
           element.getAttribute("model").equals("egd")
               || element.getParentNode().getNodeName().equals("tpm") && !type.equals("emulator");
-      case "seclabel" -> !type.equals("dynamic") || !children(element).isEmpty();
+      case "audio" -> !Set.of("", "none", "spice").contains(type);
+      case "disk" -> element.hasAttribute("rawio") || element.hasAttribute("sgio");
+      case "seclabel" -> !type.equals("dynamic") || !VirtualMachine.children(element).isEmpty();
       // A disk on the network or in a pool has no path.
       case "source" ->
           Set.of("disk", "backingStore", "nvram").contains(element.getParentNode().getNodeName())
@@ -137,8 +158,12 @@ final class HostNeeds {
     StringBuilder text = new StringBuilder();
     for (Node child = element.getFirstChild(); child != null; child = child.getNextSibling())
       if (child instanceof Text piece) text.append(piece.getData());
-    if (text.indexOf("/") >= 0 && !PLAIN_TEXTS.contains(element.getTagName()))
-      paths.add(children(element).isEmpty() ? text.toString().strip() : element.getTextContent());
+    if (text.indexOf("/") >= 0 && !PLAIN_TEXTS.contains(element.getTagName())
+        || PATH_TEXTS.contains(element.getTagName()) && !text.toString().isBlank())
+      paths.add(
+          VirtualMachine.children(element).isEmpty()
+              ? text.toString().strip()
+              : element.getTextContent());
     return paths.stream();
   }
 
@@ -146,19 +171,15 @@ final class HostNeeds {
     return switch (element.getTagName()) {
       case "emulator" -> EMULATOR.matcher(path).matches();
       case "loader" ->
-          FIRMWARE.matcher(path).matches() && !element.getAttribute("readonly").equals("no");
+          FIRMWARE.matcher(path).matches()
+              && !element.getAttribute("readonly").equals("no")
+              && (element.hasAttribute("readonly")
+                  || !element.getAttribute("type").equals("pflash"));
       case "nvram" ->
           FIRMWARE.matcher(path).matches() && !element.getTextContent().strip().equals(path);
       case "backend" -> path.equals("/dev/urandom") || path.equals("/dev/random");
       default -> false;
     };
-  }
-
-  private static List<Element> children(Element parent) {
-    List<Element> children = new ArrayList<>();
-    for (Node child = parent.getFirstChild(); child != null; child = child.getNextSibling())
-      if (child instanceof Element element) children.add(element);
-    return children;
   }
 
   /** The networks, firmware, machine type and programs that this host lacks, for people. */

@@ -73,7 +73,6 @@ public final class Hypervisor implements MachineHost {
     this.libvirt = new Libvirt(tools);
     this.settings = new MachineSettings(directory);
     this.inventory = new Inventory(libvirt, settings, time);
-    this.restores = new Restores(new Restores.Ground(self, libvirt, settings, directory, time));
     Cuts cuts = new Cuts(libvirt, settings, files, hooks, time, owner);
     this.time = time;
     this.snapshots = new LvmSnapshots(owner, files, tools, time);
@@ -87,6 +86,8 @@ public final class Hypervisor implements MachineHost {
             new HiddenDisks(owner, tools),
             inventory,
             this::isApproved);
+    this.restores =
+        new Restores(new Restores.Ground(self, libvirt, devices, settings, directory, time));
   }
 
   /** The host's files and devices, and the disks of its VMs under paths such as /vm:UUID/vda. */
@@ -186,7 +187,12 @@ public final class Hypervisor implements MachineHost {
             .map(Map.Entry::getKey)
             .toList();
     return new Reply.Machines(
-        coverage.facts(records), detached, Optional.empty(), true, restores.launched());
+        coverage.facts(records),
+        detached,
+        Optional.empty(),
+        true,
+        restores.launched(),
+        settings.get().rehearsals());
   }
 
   private Coverage coverage(List<Inventory.Seen> present) {

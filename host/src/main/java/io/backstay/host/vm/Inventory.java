@@ -161,12 +161,22 @@ final class Inventory {
     Map<String, String> problems = new TreeMap<>();
     for (VirtualMachine.Disk disk : machine.disks()) {
       Optional<Long> size = Optional.ofNullable(all.get(new VmDisk(machine.uuid(), disk.target())));
+      if (size.isEmpty() && disk.poolVolume().isPresent() && !machine.isRunning())
+        size = sizeInPool(machine, disk);
       size.ifPresent(bytes -> sizes.put(disk.target(), bytes));
       problem(machine, disk, size, qemuVersion)
           .ifPresent(problem -> problems.put(disk.target(), problem));
     }
     Set<String> excluded = settings.get().excluded(machine.uuid());
     return new Seen(machine, sizes, problems, Accessories.of(definition, libvirt.home(), excluded));
+  }
+
+  private Optional<Long> sizeInPool(VirtualMachine machine, VirtualMachine.Disk disk) {
+    try (BackingChain image = BackingChain.open(libvirt, machine, disk)) {
+      return Optional.of(image.sizeBytes());
+    } catch (IOException e) {
+      return Optional.empty(); // A backup reports the reason.
+    }
   }
 
   private static Optional<String> problem(
@@ -182,7 +192,7 @@ final class Inventory {
       if (disk.obstacle().isPresent())
         return Optional.of(
             "%s cannot be read while the VM is off: %s".formatted(named, disk.obstacle().get()));
-      if (size.isEmpty() && !Files.exists(Path.of(disk.source().orElseThrow())))
+      if (size.isEmpty() && disk.source().filter(path -> !Files.exists(Path.of(path))).isPresent())
         return Optional.of("cannot open %s: %s is missing".formatted(named, disk.source().get()));
     }
     return RunningDisks.danger(machine, qemuVersion)

@@ -1,5 +1,6 @@
 package io.backstay.host.vm;
 
+import io.backstay.device.PathHandle;
 import io.backstay.device.SmallFile;
 import io.backstay.model.MachineFacts;
 import io.backstay.model.MachineOrder;
@@ -9,7 +10,6 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.VmDisk;
 import io.backstay.nbd.NbdListener;
 import io.backstay.nbd.WriteCache;
-import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.URLEncoder;
@@ -17,17 +17,17 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.Comparator;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -52,6 +52,10 @@ final class Launch {
   private final Libvirt libvirt;
   private final Restores restores;
   private final Map<String, Served> served = new ConcurrentHashMap<>();
+
+  /** The targets of the disks whose data has arrived and is durable. */
+  private final Set<String> verified = new HashSet<>();
+
   private volatile RestoreJob job;
   private volatile long bytesDone;
   private volatile Optional<String> trouble = Optional.empty();
@@ -87,6 +91,7 @@ final class Launch {
   private boolean attempt() {
     try {
       if (job.order().start()) serve();
+      if (job.phase() == RestoreJob.Phase.DEFINING) convert();
       if (job.phase() == RestoreJob.Phase.DEFINING) define();
       if (job.phase() == RestoreJob.Phase.STARTED) {
         if (job.isRehearsal()) rehearse();
@@ -103,6 +108,48 @@ final class Launch {
   }
 
   // ---- defining and starting
+
+  /** Each raw image is deleted only after its conversion is durable. */
+  private void convert() throws IOException {
+    for (MachinePreview.Disk disk : job.preview().disks()) {
+      Path raw = Path.of(disk.staging());
+      if (!job.isConverted(disk) || !Files.exists(raw)) continue;
+      Path converted = converted(disk);
+      try {
+        enlarge(raw, disk);
+        Files.deleteIfExists(converted);
+        Files.createFile(converted, OWNER_ONLY);
+        libvirt.run(
+            "qemu-img",
+            "convert",
+            "-f",
+            "raw",
+            "-O",
+            "qcow2",
+            raw.toString(),
+            converted.toString());
+        sync(converted);
+        sync(converted.getParent());
+      } catch (IOException e) {
+        if (isStopped) throw e;
+        fail(
+            Refusal.of(
+                    RefusalCode.OTHER,
+                    "%s could not be converted to qcow2".formatted(disk.target()))
+                .attempted("restore " + job.preview().vm())
+                .found(String.valueOf(e.getMessage()))
+                .next(
+                    "fix the cause and repeat the command, or add --format raw; the VM was not changed"));
+        return;
+      }
+      Files.delete(raw);
+      sync(raw.getParent());
+    }
+  }
+
+  private static Path converted(MachinePreview.Disk disk) {
+    return Path.of(disk.staging() + ".qcow2");
+  }
 
   private void define() throws IOException {
     Optional<Definition> present = libvirt.stored(job.uuid());
@@ -128,7 +175,17 @@ final class Launch {
       }
     }
     if (job.order().purpose() == MachineOrder.Purpose.ORIGINAL) include();
-    advance(job.order().start() ? RestoreJob.Phase.STARTED : RestoreJob.Phase.DONE);
+    if (job.order().start()) advance(RestoreJob.Phase.STARTED);
+    else finish();
+  }
+
+  /** Autostart is restored last, because a VM must not boot before all its data has arrived. */
+  private void finish() throws IOException {
+    boolean isNewHere =
+        job.order().purpose() == MachineOrder.Purpose.ORIGINAL && job.preview().former().isEmpty();
+    if (isNewHere && restores.bundle(job).files().containsKey(Bundle.AUTOSTART) && isDefined())
+      libvirt.enableAutostart(job.uuid());
+    advance(RestoreJob.Phase.DONE);
   }
 
   private boolean isRunning() throws IOException {
@@ -144,7 +201,8 @@ final class Launch {
   private boolean hasNewDisks(Definition definition) throws IOException {
     String first = job.preview().disks().getFirst().path();
     return VirtualMachine.elements(VirtualMachine.root(definition.xml()), "source").stream()
-        .anyMatch(source -> source.getAttribute("file").equals(first));
+        .anyMatch(source ->
+            source.getAttribute("file").equals(first) || source.getAttribute("dev").equals(first));
   }
 
   private void createFiles(Bundle bundle, Optional<Definition> present) throws IOException {
@@ -152,7 +210,7 @@ final class Launch {
       SmallFile.replace(job.files().former(), present.get().xml().getBytes(StandardCharsets.UTF_8));
     for (MachinePreview.Disk disk : job.preview().disks()) {
       if (job.order().start()) createOverlay(disk);
-      else moveIntoPlace(disk);
+      else if (job.kind(disk) != Definition.Kind.BLOCK_DEVICE) moveIntoPlace(disk);
     }
     for (Map.Entry<Path, byte[]> file : job.accessories(bundle).entrySet())
       SmallFile.replace(file.getKey(), file.getValue());
@@ -189,7 +247,13 @@ final class Launch {
 
   private void moveIntoPlace(MachinePreview.Disk disk) throws IOException {
     Path file = Path.of(disk.path());
-    if (!Files.exists(file)) Files.move(Path.of(disk.staging()), file);
+    if (Files.exists(file)) return;
+    if (!job.isConverted(disk)) enlarge(Path.of(disk.staging()), disk);
+    Files.move(job.isConverted(disk) ? converted(disk) : Path.of(disk.staging()), file);
+  }
+
+  private void enlarge(Path file, MachinePreview.Disk disk) throws IOException {
+    if (!Files.exists(file)) throw new NoSuchFileException(file.toString());
     try (RandomAccessFile image = new RandomAccessFile(file.toFile(), "rw")) {
       image.setLength(job.sizes().get(disk.target()));
       image.getFD().sync();
@@ -296,22 +360,21 @@ final class Launch {
   private void stream() throws IOException {
     Optional<Definition> current = libvirt.current(job.uuid());
     long done = 0;
-    boolean isComplete = true;
     for (MachinePreview.Disk disk : job.preview().disks()) {
-      if (current.isPresent() && current.get().readsFrom(job.files().socket(disk.target()))) {
-        isComplete = false;
+      if (verified.contains(disk.target())) done += disk.sizeBytes();
+      else if (current.isPresent() && isBorrowed(current.get(), disk))
         done += pull(current.get(), disk);
-      } else if (isWhole(disk)) done += disk.sizeBytes();
-      else {
-        abandoned(disk);
-        return;
-      }
+      else if (!verify(disk)) return;
     }
     bytesDone = done;
-    if (!isComplete) return;
+    if (verified.size() < job.preview().disks().size()) return;
     forgetBacking();
     if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid())) libvirt.destroy(job.uuid());
-    advance(RestoreJob.Phase.DONE);
+    finish();
+  }
+
+  private boolean isBorrowed(Definition definition, MachinePreview.Disk disk) throws IOException {
+    return definition.readsFrom(job.files().socket(disk.target()));
   }
 
   /** Only QEMU can copy the data, so a VM that was shut down too early is started paused. */
@@ -319,18 +382,45 @@ final class Launch {
     if (!current.machine().isRunning() && !isRunning()) libvirt.startPaused(job.uuid());
     VmDisk which = new VmDisk(job.uuid(), disk.target());
     Optional<Long> position = libvirt.pulled(which);
+    if (position.isPresent()) return Math.min(disk.sizeBytes(), position.get());
     // The job may have finished since the definition was read.
-    if (position.isEmpty() && !isWhole(disk)) libvirt.pull(which);
-    return Math.min(disk.sizeBytes(), position.orElse(0L));
+    Optional<Definition> now = libvirt.current(job.uuid());
+    if (now.isPresent() && isBorrowed(now.get(), disk)) libvirt.pull(which);
+    return 0;
   }
 
-  /** The evidence that the archive is no longer needed: the file itself names no backing file. */
-  private boolean isWhole(MachinePreview.Disk disk) throws IOException {
-    if (!Files.exists(Path.of(disk.path()))) return false;
-    String info =
-        libvirt.run(
-            "qemu-img", "info", "--force-share", "--output=json", "-f", "qcow2", disk.path());
-    return !Cbor.json().readTree(info).has("backing-filename");
+  /**
+   * Makes a copied disk durable, and checks that it no longer needs the archive. QEMU removes the
+   * backing file from the image's header while the image's tables are still only in its memory. If
+   * it was killed at that point, the copy is resumed.
+   *
+   * @return whether the disk is complete
+   */
+  private boolean verify(MachinePreview.Disk disk) throws IOException {
+    Path file = Path.of(disk.path());
+    Optional<VirtualMachine> machine = libvirt.machine(job.uuid());
+    Optional<VirtualMachine.Disk> attached =
+        machine
+            .flatMap(vm -> vm.disk(disk.target()))
+            .filter(used -> used.source().equals(Optional.of(disk.path())));
+    boolean isRunning = machine.filter(VirtualMachine::isRunning).isPresent();
+    if (attached.isPresent() && isRunning) libvirt.flush(job.uuid(), attached.get());
+    if (Files.exists(file)
+        && new OverlayCheck(libvirt, file).isComplete(served.get(disk.target()).disk())) {
+      sync(file);
+      verified.add(disk.target());
+      return true;
+    }
+    // QEMU may have been killed or restarted during the check.
+    if (!libvirt.machine(job.uuid()).equals(machine)) return false;
+    if (attached.isEmpty() || isRunning || !Files.exists(file)) abandoned(disk);
+    else {
+      Definition stored = libvirt.definition(job.uuid());
+      libvirt.define(
+          stored.withDisks(
+              machine.get().name(), Map.of(disk.target(), job.newDisk(disk)), Optional.of(stored)));
+    }
+    return false;
   }
 
   /** libvirt usually updates the stored definition too, but not if somebody has edited it. */
@@ -346,9 +436,11 @@ final class Launch {
     fail(
         Refusal.of(
                 RefusalCode.TARGET_CHANGED,
-                "the VM or its disk was removed before all data had arrived")
+                "the VM lost its connection to the backup before all data had arrived")
             .attempted("restore " + job.preview().vm())
-            .found(disk.path() + " is incomplete")
+            .found(
+                disk.path()
+                    + " is incomplete; the VM or its disk was removed, or the VM was restarted after a crash")
             .next(
                 "delete the files %s/%s-*, and restore the VM again"
                     .formatted(job.files().directory(), job.files().stem())));
@@ -417,10 +509,11 @@ final class Launch {
     }
   }
 
+  /** swtpm's user owns the tree, and could replace a directory in it with a link. */
   private static void deleteTree(Path directory) throws IOException {
-    if (!Files.exists(directory)) return;
-    try (Stream<Path> all = Files.walk(directory)) {
-      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) Files.delete(path);
+    if (!Files.exists(directory, LinkOption.NOFOLLOW_LINKS)) return;
+    try (PathHandle parent = PathHandle.directory(directory.getParent())) {
+      parent.deleteTree(directory.getFileName().toString());
     }
   }
 }

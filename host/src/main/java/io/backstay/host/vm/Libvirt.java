@@ -131,21 +131,29 @@ public final class Libvirt {
    * Everything a backup needs to know about a VM, fetched in one call.
    *
    * @param definition the definition for the VM's next start, but with its current disks
+   * @param autostart whether the VM starts when its host boots
    */
-  record Described(VirtualMachine machine, Definition current, Definition definition) {}
+  record Described(
+      VirtualMachine machine, Definition current, Definition definition, boolean autostart) {}
 
   /** Empty if the host has no such VM. */
   Optional<Described> describe(String uuid) throws IOException {
     String line =
-        "dumpxml %1$s;echo %2$s;dumpxml %1$s --inactive --security-info".formatted(uuid, NEXT);
+        "dumpxml %1$s;echo %2$s;list --all --autostart --uuid;echo %2$s;dumpxml %1$s --inactive --security-info"
+            .formatted(uuid, NEXT);
     return ifThere(
         uuid,
         () -> {
-          String[] said = virsh(line).split("\\R" + NEXT + "\\R");
-          if (said.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
-          Definition next = new Definition(said[1].strip());
+          String[] said = virsh(line).split("(?m)^" + NEXT + "$");
+          if (said.length != 3)
+            throw new IOException("virsh returned no definition for VM " + uuid);
+          Definition next = new Definition(said[2].strip());
           Definition current = new Definition(said[0]);
-          return new Described(VirtualMachine.parse(said[0]), current, next.withTargetsOf(current));
+          return new Described(
+              VirtualMachine.parse(said[0]),
+              current,
+              next.withTargetsOf(current),
+              said[1].contains(uuid));
         });
   }
 
@@ -195,10 +203,40 @@ public final class Libvirt {
       return virsh("domblkinfo", disk.uuid(), disk.target());
     } catch (IOException e) {
       if (machine(disk.uuid()).isEmpty()) throw e;
+      // libvirt does not look up a pool's volume while the VM is off.
+      VirtualMachine.Disk defined = machine.disk(disk.target()).orElseThrow();
+      if (defined.poolVolume().isPresent() && !machine.isRunning())
+        return Long.toString(sizeOfImage(machine, defined));
       throw new UnusablePathException(
           "libvirt cannot open disk %s of VM %s: %s"
               .formatted(disk.target(), machine.name(), e.getMessage()),
           e);
+    }
+  }
+
+  private long sizeOfImage(VirtualMachine machine, VirtualMachine.Disk disk) throws IOException {
+    try (BackingChain image = BackingChain.open(this, machine, disk)) {
+      return image.sizeBytes();
+    } catch (CannotFreezeException e) {
+      throw new UnusablePathException(e.getMessage(), e);
+    }
+  }
+
+  /** The file or block device of a disk; empty for a network disk. */
+  Optional<String> path(VirtualMachine.Disk disk) throws IOException {
+    if (disk.poolVolume().isEmpty()) return disk.source();
+    VirtualMachine.PoolVolume volume = disk.poolVolume().get();
+    String path = virsh("vol-path", "--pool=" + volume.pool(), "--vol=" + volume.name());
+    if (path.startsWith("/")) return Optional.of(path);
+    throw new IOException("the pool %s is not on this host".formatted(volume.pool()));
+  }
+
+  /** Like {@link #path}, but also empty if the disk's pool is not active. */
+  Optional<String> pathIfKnown(VirtualMachine.Disk disk) {
+    try {
+      return path(disk);
+    } catch (IOException e) {
+      return Optional.empty();
     }
   }
 
@@ -323,6 +361,16 @@ public final class Libvirt {
 
   void start(String uuid) throws IOException {
     virsh("start", uuid);
+  }
+
+  void enableAutostart(String uuid) throws IOException {
+    virsh("autostart", uuid);
+  }
+
+  /** Makes QEMU write what it has cached for a disk of a running VM. */
+  void flush(String uuid, VirtualMachine.Disk disk) throws IOException {
+    String command = "qemu-io libvirt-%s-format flush".formatted(disk.index().orElseThrow());
+    qemu(uuid, new QemuCommand("human-monitor-command", Map.of("command-line", command)));
   }
 
   /** Starts the VM's QEMU, but not its guest. */

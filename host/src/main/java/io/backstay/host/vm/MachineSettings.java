@@ -2,6 +2,7 @@ package io.backstay.host.vm;
 
 import io.backstay.device.SmallFile;
 import io.backstay.model.MachineFacts;
+import io.backstay.model.VmDisk;
 import io.backstay.seam.Guard;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -52,14 +53,19 @@ final class MachineSettings {
    * @param choices by UUID, and under {@link #ALL} for VMs without a choice of their own
    * @param shortages by UUID
    * @param rehearsals by the prefix of the VM's volumes
+   * @param failures why the last attempt to capture a disk failed, by {@link VmDisk#path}
    */
   record Content(
       Map<String, Choice> choices,
       Map<String, MachineFacts.ScratchShortage> shortages,
-      Map<String, MachineFacts.Rehearsal> rehearsals) {
+      Map<String, MachineFacts.Rehearsal> rehearsals,
+      Map<String, String> failures) {
     Content copy() {
       return new Content(
-          new TreeMap<>(choices), new TreeMap<>(shortages), new TreeMap<>(rehearsals));
+          new TreeMap<>(choices),
+          new TreeMap<>(shortages),
+          new TreeMap<>(rehearsals),
+          new TreeMap<>(failures));
     }
 
     Optional<Choice> choice(String uuid) {
@@ -80,7 +86,7 @@ final class MachineSettings {
 
   private final Path file;
   private final Guard lock = new Guard();
-  private volatile Content content = new Content(Map.of(), Map.of(), Map.of());
+  private volatile Content content = new Content(Map.of(), Map.of(), Map.of(), Map.of());
 
   MachineSettings(Path directory) {
     this.file = directory.resolve("settings.json");

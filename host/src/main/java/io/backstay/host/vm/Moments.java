@@ -119,7 +119,7 @@ final class Moments {
       warnings.add(
           "newer restore points exist (up to %s), but not for %s. To use them: --without %2$s"
               .formatted(newest.truncatedTo(ChronoUnit.SECONDS), String.join(",", lacking)));
-    if (definition.getKey().isBefore(moment.getKey()) && !definition.getValue().files().isEmpty())
+    if (definition.getKey().isBefore(moment.getKey()) && definition.getValue().hasState())
       warnings.add(
           "the UEFI variables, TPM state and CD images are from an earlier backup, at "
               + definition.getKey().truncatedTo(ChronoUnit.SECONDS));
@@ -144,8 +144,8 @@ final class Moments {
           Bundle.read(
               new BorrowedDisk(servers, access, disk(VmDisk.DEFINITION, found), "", time)
                   .beginning());
-      bundle.definition().machine();
-      return bundle;
+      return new Bundle(
+          DefinitionSchema.rebuild(bundle.definition()), bundle.disks(), bundle.files());
     } catch (UnreachableException e) {
       throw e;
     } catch (IOException e) {

@@ -1,6 +1,5 @@
 package io.backstay.host.vm;
 
-import io.backstay.model.MachineOrder;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
@@ -27,8 +26,8 @@ record NewFiles(String directory, String stem, String id) {
     return ".backstay-" + id;
   }
 
-  Path disk(String target, MachineOrder order) {
-    return visible(target + (order.start() ? ".qcow2" : ".img"));
+  Path disk(String target, Definition.Kind kind) {
+    return visible(target + (kind == Definition.Kind.QCOW2 ? ".qcow2" : ".img"));
   }
 
   Path nvram() {

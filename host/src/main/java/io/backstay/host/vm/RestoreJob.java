@@ -22,6 +22,7 @@ import java.util.function.Consumer;
  *
  * @param access lets this server read the points
  * @param sizes the size of each new disk in bytes, by target; at least that of its point
+ * @param kinds how each new disk is stored, by target
  * @param since when the phase began
  * @param failure present in the phase FAILED
  */
@@ -31,6 +32,7 @@ record RestoreJob(
     MachinePreview preview,
     NewFiles files,
     Map<String, Long> sizes,
+    Map<String, Definition.Kind> kinds,
     Phase phase,
     Instant since,
     Optional<Refusal> failure,
@@ -53,17 +55,27 @@ record RestoreJob(
   }
 
   RestoreJob in(Phase next, Instant now) {
-    return new RestoreJob(order, access, preview, files, sizes, next, now, failure, rehearsal);
+    return new RestoreJob(
+        order, access, preview, files, sizes, kinds, next, now, failure, rehearsal);
   }
 
   RestoreJob failed(Refusal reason, Instant now) {
     return new RestoreJob(
-        order, access, preview, files, sizes, Phase.FAILED, now, Optional.of(reason), rehearsal);
+        order,
+        access,
+        preview,
+        files,
+        sizes,
+        kinds,
+        Phase.FAILED,
+        now,
+        Optional.of(reason),
+        rehearsal);
   }
 
   RestoreJob with(MachineFacts.Rehearsal outcome) {
     return new RestoreJob(
-        order, access, preview, files, sizes, phase, since, failure, Optional.of(outcome));
+        order, access, preview, files, sizes, kinds, phase, since, failure, Optional.of(outcome));
   }
 
   String uuid() {
@@ -72,6 +84,22 @@ record RestoreJob(
 
   boolean isRehearsal() {
     return order.purpose() == MachineOrder.Purpose.REHEARSAL;
+  }
+
+  Definition.Kind kind(MachinePreview.Disk disk) {
+    return kinds.get(disk.target());
+  }
+
+  Definition.NewDisk newDisk(MachinePreview.Disk disk) {
+    return new Definition.NewDisk(
+        Path.of(disk.path()),
+        kind(disk),
+        Optional.of(files.socket(disk.target())).filter(_ -> order.start()));
+  }
+
+  /** Whether the archive's raw image must be converted. */
+  boolean isConverted(MachinePreview.Disk disk) {
+    return kind(disk) == Definition.Kind.QCOW2 && !order.start();
   }
 
   /** The files other than disks that the VM gets, with their content. */
@@ -86,7 +114,8 @@ record RestoreJob(
   /** All files with visible names that the restore creates. */
   List<Path> visible(Bundle bundle) {
     List<Path> all = new ArrayList<>(accessories(bundle).keySet());
-    preview.disks().forEach(disk -> all.add(Path.of(disk.path())));
+    for (MachinePreview.Disk disk : preview.disks())
+      if (kind(disk) != Definition.Kind.BLOCK_DEVICE) all.add(Path.of(disk.path()));
     preview.former().map(Path::of).ifPresent(all::add);
     return all;
   }
@@ -100,12 +129,7 @@ record RestoreJob(
   Definition definition(Bundle bundle, Optional<Definition> present, Consumer<String> warnings)
       throws IOException {
     Map<String, Definition.NewDisk> disks = new TreeMap<>();
-    for (MachinePreview.Disk disk : preview.disks())
-      disks.put(
-          disk.target(),
-          new Definition.NewDisk(
-              Path.of(disk.path()),
-              Optional.of(files.socket(disk.target())).filter(_ -> order.start())));
+    for (MachinePreview.Disk disk : preview.disks()) disks.put(disk.target(), newDisk(disk));
     Definition then = bundle.definition();
     Definition next =
         switch (order.purpose()) {

@@ -11,6 +11,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.Signed;
 import io.backstay.seam.CannotFreezeException;
+import io.backstay.seam.DeviceFacts;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.MachineCommand;
 import io.backstay.wire.Reply;
@@ -24,6 +25,8 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -85,6 +88,7 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     List<String> resources = new ArrayList<>();
     RestoreJob job = job(volumes, moment, original, resources, warnings);
     requireFree(ground.libvirt(), job, moment.bundle());
+    requireDevices(job);
     requireUnrelated(job, moment.bundle());
     if (!job.isRehearsal()) requireRoom(job, warnings);
     HostNeeds needs = new HostNeeds(job.definition(moment.bundle(), present, warnings::add));
@@ -218,8 +222,13 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     NewFiles files = new NewFiles(directory(original).toString(), stem, id);
     List<MachinePreview.Disk> disks = new ArrayList<>();
     Map<String, Long> sizes = new TreeMap<>();
+    Map<String, Definition.Kind> kinds = new TreeMap<>();
+    VirtualMachine then = moment.bundle().definition().machine();
     for (MachinePreview.Disk disk : moment.disks()) {
       String target = disk.target();
+      Optional<String> device = Optional.ofNullable(order.devices().get(target));
+      kinds.put(
+          target, device.isPresent() ? Definition.Kind.BLOCK_DEVICE : fileKind(then.disk(target)));
       if (order.start()) requireShort(files.socket(target));
       disks.add(
           new MachinePreview.Disk(
@@ -227,8 +236,8 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
               disk.volume(),
               disk.sizeBytes(),
               disk.copies(),
-              files.disk(target, order).toString(),
-              files.staging(target).toString()));
+              device.orElse(files.disk(target, kinds.get(target)).toString()),
+              device.orElse(files.staging(target).toString())));
       // A volume cannot shrink, so the disk could otherwise not be backed up again.
       long volumeBytes = isOriginal() ? volumes.disks().get(target).sizeBytes() : 0;
       sizes.put(target, Math.max(disk.sizeBytes(), volumeBytes));
@@ -247,10 +256,46 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
         preview,
         files,
         sizes,
+        kinds,
         RestoreJob.Phase.PREPARED,
         now,
         Optional.empty(),
         Optional.empty());
+  }
+
+  private Definition.Kind fileKind(Optional<VirtualMachine.Disk> original) {
+    String format =
+        order.format().or(() -> original.map(VirtualMachine.Disk::format)).orElse("raw");
+    return order.start() || format.equals("qcow2") ? Definition.Kind.QCOW2 : Definition.Kind.RAW;
+  }
+
+  /** A restore never overwrites data, and never takes a disk from another VM. */
+  private void requireDevices(RestoreJob job)
+      throws RefusedException, IOException, InterruptedException {
+    Set<String> identities = new HashSet<>();
+    for (Map.Entry<String, String> device : order.devices().entrySet()) {
+      Long bytes = job.sizes().get(device.getKey());
+      DeviceFacts facts = ground.devices().examine(device.getValue());
+      Optional<String> problem;
+      if (bytes == null)
+        problem = Optional.of("the restored disks are " + String.join(", ", job.sizes().keySet()));
+      else if (facts.kind() != DeviceFacts.Kind.BLOCK_DEVICE)
+        problem = Optional.of("it is not a block device");
+      else if (facts.sizeBytes() < bytes)
+        problem =
+            Optional.of("it has %d bytes, and the disk has %d".formatted(facts.sizeBytes(), bytes));
+      else if (!facts.empty()) problem = Optional.of("it contains data");
+      else if (!identities.add(facts.identity())) problem = Optional.of("it is named twice");
+      else problem = ground.devices().configuredUser(device.getValue());
+      if (problem.isPresent())
+        throw new RefusedException(
+            Refusal.of(
+                    RefusalCode.UNUSABLE_PATH,
+                    "%s cannot be restored to %s".formatted(device.getKey(), device.getValue()))
+                .found(problem.get())
+                .next(
+                    "use --device with an unused block device whose first and last MiB are zero, such as a new thin volume"));
+    }
   }
 
   /** By default, the new disks go next to the VM's present ones. */
@@ -259,7 +304,7 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     if (order.directory().isEmpty() && original.isPresent()) {
       Optional<String> first =
           original.get().machine().disks().stream()
-              .flatMap(disk -> disk.source().stream())
+              .flatMap(disk -> ground.libvirt().pathIfKnown(disk).stream())
               .findFirst();
       try {
         directory = Scratch.directory(first, Scratch.IMAGES);
@@ -357,26 +402,34 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
     String directory = job.files().directory();
     long free = Files.getFileStore(Path.of(directory)).getUsableSpace();
     long room = free - free / RESERVE_PART;
-    if (job.preview().disks().stream().mapToLong(MachinePreview.Disk::sizeBytes).sum() <= room)
-      return;
-    long deadline = ground.time().nanos() + MEASURING_MAX.toNanos();
-    long data = 0;
+    Map<MachinePreview.Disk, Long> bytes = new HashMap<>();
     for (MachinePreview.Disk disk : job.preview().disks())
-      data +=
-          new BorrowedDisk(ground.self().servers(), access, disk, "", ground.time())
-              .dataBytes(deadline);
+      if (job.kind(disk) != Definition.Kind.BLOCK_DEVICE) bytes.put(disk, disk.sizeBytes());
+    if (peakBytes(job, bytes) <= room) return;
+    long deadline = ground.time().nanos() + MEASURING_MAX.toNanos();
+    for (Map.Entry<MachinePreview.Disk, Long> disk : bytes.entrySet())
+      disk.setValue(
+          new BorrowedDisk(ground.self().servers(), access, disk.getKey(), "", ground.time())
+              .dataBytes(deadline));
+    long data = peakBytes(job, bytes);
     if (data > room)
       throw new RefusedException(
           Refusal.of(RefusalCode.TOO_SMALL, "%s has too little free space".formatted(directory))
               .found(
-                  "%d MiB are free, and the disks contain at least %d MiB"
+                  "%d MiB are free, and the restore needs at least %d MiB"
                       .formatted(free >> 20, data >> 20))
               .next(
-                  "free some space, choose another directory with --to, or leave out a disk with --without"));
+                  "free some space, choose another directory with --to, leave out a disk with --without, or avoid a conversion with --format raw"));
     if (ground.time().nanos() - deadline > 0)
       warnings.add(
           "the disks are larger than the %d MiB that are free in %s, and it is unknown whether their data fits"
               .formatted(free >> 20, directory));
+  }
+
+  /** A disk exists twice while it is converted, and they are converted one at a time. */
+  private static long peakBytes(RestoreJob job, Map<MachinePreview.Disk, Long> bytes) {
+    return bytes.values().stream().mapToLong(Long::longValue).sum()
+        + bytes.keySet().stream().filter(job::isConverted).mapToLong(bytes::get).max().orElse(0);
   }
 
   private void requireAvailable(HostNeeds needs) throws RefusedException, IOException {
@@ -402,10 +455,11 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
   }
 
   private static boolean isOurs(RestoreJob job, Bundle bundle, String path) {
-    return Stream.concat(
-            job.visible(bundle).stream(),
-            job.preview().disks().stream().map(disk -> job.files().socket(disk.target())))
-        .anyMatch(file -> file.toString().equals(path));
+    return job.order().devices().containsValue(path)
+        || Stream.concat(
+                job.visible(bundle).stream(),
+                job.preview().disks().stream().map(disk -> job.files().socket(disk.target())))
+            .anyMatch(file -> file.toString().equals(path));
   }
 
   private void warnAboutDisks(RestoreJob job, Bundle bundle, List<String> warnings)
@@ -422,6 +476,13 @@ record RestorePlanner(Restores.Ground ground, MachineOrder order, Signed access,
                     isInPlace ? "left unchanged" : "omitted from the restored VM"));
       else if (disk.isEncrypted())
         warnings.add("%s was encrypted, but the restored disk is not".formatted(target));
+      if (job.sizes().containsKey(target)
+          && !job.isRehearsal()
+          && !order.devices().containsKey(target)
+          && disk.source().filter(path -> path.startsWith("/dev/")).isPresent())
+        warnings.add(
+            "%s was a block device, but is restored to a file; to choose a device, use --device %1$s=PATH"
+                .formatted(target));
     }
     for (MachinePreview.Disk disk : job.preview().disks())
       if (job.sizes().get(disk.target()) > disk.sizeBytes())

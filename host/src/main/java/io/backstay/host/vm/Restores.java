@@ -9,6 +9,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.NbdServer;
+import io.backstay.seam.Devices;
 import io.backstay.seam.Guard;
 import io.backstay.seam.Time;
 import io.backstay.wire.Cbor;
@@ -47,6 +48,7 @@ final class Restores {
   record Ground(
       Hypervisor.Server self,
       Libvirt libvirt,
+      Devices devices,
       MachineSettings settings,
       Path directory,
       Time time) {}

@@ -3,12 +3,12 @@ package io.backstay.host.vm;
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
 import io.backstay.model.MachineFacts;
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
+import io.backstay.seam.Time;
 import java.io.IOException;
-import java.net.SocketAddress;
-import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,15 +40,24 @@ final class RunningDisks implements FrozenDisks {
    * Guard script. After a first line of input, it watches the scratch space. When its input is
    * closed, or after two days, or when that space runs out, it aborts the backup job, waits for the
    * job to stop and removes the files, even if its parent has died. It aborts only jobs marked as
-   * ours: at startup, any job left by a dead process; later, its own job.
+   * ours: at startup, any job left by a dead process; later, its own job. Before an abort, it waits
+   * for a handshake to end (see {@link GuardedEndpoint}). If its parent is frozen in one, it kills
+   * the parent, which the supervisor then restarts.
    */
   private static final String GUARD =
       Scratch.KEEP_AHEAD
           + """
           trap '' HUP INT TERM PIPE
-          virsh=$1 vm=$2 owner=$3 own=$4 socket=$5
-          shift 5
+          virsh=$1 vm=$2 owner=$3 own=$4 socket=$5 handshake=$6
+          shift 6
           end() {
+            rm -f -- "$socket"
+            for tenths in $(seq 600); do
+              read -r _ _ _ parent _ </proc/$$/stat
+              [ -e "$handshake" ] && [ "$parent" = $PPID ] || break
+              [ $tenths -lt 200 ] || kill -KILL $PPID
+              sleep 0.1
+            done
             for _ in $(seq 300); do
               # Without the host name, libvirt did not answer: it may be starting again.
               case $(timeout -s KILL 20 "$virsh" "hostname; backup-dumpxml $vm") in
@@ -59,7 +68,7 @@ final class RunningDisks implements FrozenDisks {
             done
             shift 2
             while [ $# -gt 0 ]; do rm -f -- "$1"; shift 3; done
-            rm -f -- "$socket"
+            rm -f -- "$socket" "$handshake"
           }
           if timeout -s KILL 20 "$virsh" backup-dumpxml "$vm" | grep -qF "$owner"; then
             timeout -s KILL 20 "$virsh" domjobabort "$vm" >/dev/null
@@ -79,7 +88,7 @@ final class RunningDisks implements FrozenDisks {
           """;
 
   private final VirtualMachine machine;
-  private final Path socket;
+  private final NbdEndpoint server;
   private final Scratch scratch;
   private final MachineSettings settings;
   private final GuardProcess guard;
@@ -95,14 +104,14 @@ final class RunningDisks implements FrozenDisks {
 
   private RunningDisks(
       VirtualMachine machine,
-      Path socket,
+      NbdEndpoint server,
       Scratch scratch,
       MachineSettings settings,
       GuardProcess guard,
       Bitmaps bitmaps,
       String id) {
     this.machine = machine;
-    this.socket = socket;
+    this.server = server;
     this.scratch = scratch;
     this.settings = settings;
     this.guard = guard;
@@ -123,7 +132,8 @@ final class RunningDisks implements FrozenDisks {
       String owner,
       VirtualMachine machine,
       List<String> targets,
-      String id)
+      String id,
+      Time time)
       throws IOException {
     requireSafe(libvirt, machine, targets);
     Scratch scratch = new Scratch(libvirt, settings.get(), machine, targets, owner, id);
@@ -139,18 +149,27 @@ final class RunningDisks implements FrozenDisks {
                 machine.uuid(),
                 "backstay-" + owner,
                 id,
-                socket.toString()));
+                socket.toString(),
+                scratch.handshakeFlag().toString()));
     arguments.addAll(scratch.arguments());
     GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
     Bitmaps bitmaps = new Bitmaps(libvirt, machine, owner);
-    RunningDisks disks = new RunningDisks(machine, socket, scratch, settings, guard, bitmaps, id);
+    RunningDisks disks =
+        new RunningDisks(
+            machine,
+            new GuardedEndpoint(socket, scratch.handshakeFlag(), time),
+            scratch,
+            settings,
+            guard,
+            bitmaps,
+            id);
     try {
       Optional<String> noRoom = scratch.create();
       if (noRoom.isPresent()) throw disks.ranOut(noRoom.get());
       guard.tell("watch");
       bitmaps.begin(id, targets);
       try {
-        if (QuietMoment.take(libvirt, machine, disks.description()))
+        if (QuietMoment.take(libvirt, machine, disks.description(socket)))
           disks.consistency = Consistency.COMPLETE;
       } finally {
         disks.check(); // A shortage is the better explanation of any failure.
@@ -209,7 +228,7 @@ final class RunningDisks implements FrozenDisks {
             .formatted(machine.name()));
   }
 
-  private String description() {
+  private String description(Path socket) {
     StringBuilder disks = new StringBuilder();
     Map<String, Path> files = scratch.files();
     for (Disk disk : machine.disks()) {
@@ -239,8 +258,8 @@ final class RunningDisks implements FrozenDisks {
   }
 
   @Override
-  public SocketAddress address(String target) {
-    return UnixDomainSocketAddress.of(socket);
+  public NbdEndpoint server(String target) {
+    return server;
   }
 
   /**
@@ -259,7 +278,7 @@ final class RunningDisks implements FrozenDisks {
 
   @Override
   public Optional<Changes> since(String earlier, String target) {
-    return bitmaps.since(earlier, target, address(target));
+    return bitmaps.since(earlier, target, server);
   }
 
   @Override

@@ -132,8 +132,8 @@ final class Scratch {
         Math.min(AHEAD_BYTES_MAX, Math.min(room / 2, limitBytes / 4) / targets.size());
   }
 
-  private static Path usual(VirtualMachine.Disk disk) throws IOException {
-    Path beside = directory(disk.source(), IMAGES);
+  private Path usual(VirtualMachine.Disk disk) throws IOException {
+    Path beside = directory(libvirt.pathIfKnown(disk), IMAGES);
     boolean canAllocate = !WITHOUT_FALLOCATE.matcher(Files.getFileStore(beside).type()).matches();
     return canAllocate ? beside : directory(Optional.empty(), IMAGES);
   }
@@ -182,6 +182,11 @@ final class Scratch {
     try (var left = Files.newDirectoryStream(directory, stem + "*.scratch")) {
       for (Path one : left) Files.deleteIfExists(one);
     }
+  }
+
+  /** See {@link GuardedEndpoint}. It is named like a scratch file, so that it is cleaned up too. */
+  Path handshakeFlag() {
+    return Path.of(parts.values().iterator().next().file() + ".handshake.scratch");
   }
 
   /** The files, by target. */
@@ -245,18 +250,9 @@ final class Scratch {
   }
 
   private Optional<Long> dataBytes(VirtualMachine.Disk disk) {
-    try {
+    try (BackingChain image = BackingChain.open(libvirt, machine, disk)) {
       String measured =
-          libvirt.run(
-              "qemu-img",
-              "measure",
-              "--force-share",
-              "--output=json",
-              "-O",
-              "qcow2",
-              "-f",
-              disk.format(),
-              disk.source().orElse(""));
+          libvirt.run("qemu-img", "measure", "--output=json", "-O", "qcow2", image.filename());
       return Optional.of(Cbor.json().readTree(measured).path("required").asLong());
     } catch (IOException e) {
       return Optional.empty(); // for example, a network disk

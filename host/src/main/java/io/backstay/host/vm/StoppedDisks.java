@@ -2,14 +2,13 @@ package io.backstay.host.vm;
 
 import io.backstay.host.hook.GuardProcess;
 import io.backstay.host.vm.VirtualMachine.Disk;
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.seam.CannotFreezeException;
 import io.backstay.seam.ChangeStamp;
 import io.backstay.seam.Devices;
 import io.backstay.seam.FrozenDisk.Changes;
 import io.backstay.seam.FrozenDisk.Consistency;
 import java.io.IOException;
-import java.io.InterruptedIOException;
-import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +38,7 @@ final class StoppedDisks implements FrozenDisks {
       while [ $# -gt 0 ]; do
         if ! "$nbd" --fork --pid-file="$directory/$1.pid" --socket="$directory/$1" \
             --object "secret,id=key,format=base64,file=$directory/$1.key" \
-            --persistent --shared=0 --read-only --export-name="$1" --image-opts "$2" 2>&1; then
+            --persistent --shared=0 --read-only --export-name="$1" "$2" 2>&1; then
           end
           exit 1
         fi
@@ -79,25 +78,15 @@ final class StoppedDisks implements FrozenDisks {
   static StoppedDisks show(
       Libvirt libvirt, Devices files, VirtualMachine machine, List<String> targets)
       throws IOException {
-    Map<String, String> passphrases = new TreeMap<>();
-    Map<String, ChangeStamp> before = new TreeMap<>();
-    for (String target : targets) {
-      Disk disk = machine.disk(target).orElseThrow();
-      passphrases.put(target, examine(libvirt, machine, disk));
-      String source = disk.source().orElseThrow();
-      before.put(source, files.changeStamp(source));
+    Map<String, BackingChain> images = new TreeMap<>();
+    StoppedDisks disks;
+    try {
+      for (String target : targets)
+        images.put(target, BackingChain.open(libvirt, machine, machine.disk(target).orElseThrow()));
+      disks = serve(libvirt, files, machine, images);
+    } finally {
+      for (BackingChain image : images.values()) image.close();
     }
-    boolean wasShutDown = libvirt.wasShutDown(machine.uuid());
-    Path directory = Files.createTempDirectory("backstay-vm-");
-    List<String> arguments =
-        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
-    for (String target : targets) {
-      Files.writeString(directory.resolve(target + ".key"), passphrases.get(target));
-      arguments.addAll(List.of(target, imageOptions(machine.disk(target).orElseThrow())));
-    }
-    GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
-    StoppedDisks disks =
-        new StoppedDisks(libvirt, files, machine, directory, guard, before, wasShutDown);
     try {
       disks.check();
     } catch (IOException e) {
@@ -108,50 +97,47 @@ final class StoppedDisks implements FrozenDisks {
     return disks;
   }
 
+  private static StoppedDisks serve(
+      Libvirt libvirt, Devices files, VirtualMachine machine, Map<String, BackingChain> images)
+      throws IOException {
+    Map<String, String> passphrases = new TreeMap<>();
+    Map<String, ChangeStamp> before = new TreeMap<>();
+    for (Map.Entry<String, BackingChain> image : images.entrySet()) {
+      passphrases.put(
+          image.getKey(), passphrase(libvirt, machine, machine.disk(image.getKey()).orElseThrow()));
+      String source = image.getValue().source();
+      before.put(source, files.changeStamp(source));
+    }
+    boolean wasShutDown = libvirt.wasShutDown(machine.uuid());
+    Path directory = Files.createTempDirectory("backstay-vm-");
+    List<String> arguments =
+        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
+    for (Map.Entry<String, BackingChain> image : images.entrySet()) {
+      Files.writeString(
+          directory.resolve(image.getKey() + ".key"), passphrases.get(image.getKey()));
+      arguments.addAll(List.of(image.getKey(), image.getValue().filename()));
+    }
+    GuardProcess guard = GuardProcess.start(libvirt.tools(), GUARD, arguments);
+    return new StoppedDisks(libvirt, files, machine, directory, guard, before, wasShutDown);
+  }
+
   /**
-   * Checks that qemu-nbd can read a disk. Returns the passphrase in Base64, or empty if the disk is
-   * not encrypted.
-   *
    * @throws CannotFreezeException if qemu-nbd could not read the bytes that the guest sees
    */
-  static String examine(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
-    if (disk.obstacle().isPresent())
-      throw new CannotFreezeException(
-          "disk %s of VM %s cannot be read while the VM is off: %s"
-              .formatted(disk.target(), machine.name(), disk.obstacle().get()),
-          "start the VM: virsh start " + machine.name());
-    try {
-      libvirt.run(
-          "qemu-img",
-          "info",
-          "--force-share",
-          "--backing-chain",
-          "-f",
-          disk.format(),
-          disk.source().orElseThrow());
-    } catch (InterruptedIOException e) {
-      throw e;
-    } catch (IOException e) {
-      throw new CannotFreezeException(
-          "QEMU cannot open disk %s of VM %s: %s"
-              .formatted(disk.target(), machine.name(), e.getMessage()),
-          "repair the disk or its backing file, or restore an earlier state with 'backstay vm"
-              + " restore'");
-    }
+  static void examine(Libvirt libvirt, VirtualMachine machine, Disk disk) throws IOException {
+    BackingChain.open(libvirt, machine, disk).close();
+    passphrase(libvirt, machine, disk);
+  }
+
+  /** In Base64; empty if the disk is not encrypted. */
+  private static String passphrase(Libvirt libvirt, VirtualMachine machine, Disk disk)
+      throws IOException {
     return disk.secret().isPresent() ? libvirt.passphrase(machine, disk.secret().get()) : "";
   }
 
-  private static String imageOptions(Disk disk) {
-    String driver = disk.format();
-    if (disk.secret().isPresent())
-      driver = driver.equals("raw") ? "luks,key-secret=key" : driver + ",encrypt.key-secret=key";
-    return "driver=%s,force-share=on,file.filename=%s"
-        .formatted(driver, disk.source().orElseThrow().replace(",", ",,"));
-  }
-
   @Override
-  public SocketAddress address(String target) {
-    return UnixDomainSocketAddress.of(directory.resolve(target));
+  public NbdEndpoint server(String target) {
+    return NbdEndpoint.at(UnixDomainSocketAddress.of(directory.resolve(target)));
   }
 
   /**

@@ -6,12 +6,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import javax.xml.XMLConstants;
+import javax.xml.parsers.DocumentBuilder;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.parsers.ParserConfigurationException;
 import org.w3c.dom.Element;
+import org.w3c.dom.Node;
 import org.w3c.dom.NodeList;
 import org.xml.sax.InputSource;
 import org.xml.sax.SAXException;
+import org.xml.sax.helpers.DefaultHandler;
 
 /**
  * A virtual machine, as libvirt describes it in XML.
@@ -26,7 +29,10 @@ record VirtualMachine(
 
   /**
    * @param source path of its file or block device, which changes after a snapshot; empty for a
-   *     network disk
+   *     network disk, and for a volume of a storage pool
+   * @param poolVolume the volume of a libvirt storage pool that the disk is
+   * @param backing the backing files that the definition names, nearest first
+   * @param isChainComplete whether the definition says that there are no further backing files
    * @param format format of the source, as QEMU calls it: "raw" or "qcow2"
    * @param index index of its source in QEMU, which changes after a snapshot; empty while the VM is
    *     off
@@ -39,6 +45,9 @@ record VirtualMachine(
   record Disk(
       String target,
       Optional<String> source,
+      Optional<PoolVolume> poolVolume,
+      List<Image> backing,
+      boolean isChainComplete,
       String format,
       Optional<String> index,
       Optional<String> alias,
@@ -46,6 +55,11 @@ record VirtualMachine(
       boolean isEncrypted,
       Optional<String> secret,
       Optional<String> obstacle) {}
+
+  record PoolVolume(String pool, String name) {}
+
+  /** A file or block device, and its format as QEMU calls it. */
+  record Image(String path, String format) {}
 
   VirtualMachine {
     disks = List.copyOf(disks);
@@ -58,7 +72,8 @@ record VirtualMachine(
   static VirtualMachine parse(String xml) throws IOException {
     Element domain = root(xml);
     List<Disk> disks = new ArrayList<>();
-    for (Element disk : elements(domain, "disk")) if (isWritable(disk)) disks.add(disk(disk));
+    for (Element disk : Definition.drives(domain).values())
+      if (isWritable(disk)) disks.add(disk(disk));
     boolean hasAgent =
         elements(domain, "channel").stream()
             .flatMap(channel -> attribute(first(channel, "target"), "name").stream())
@@ -76,7 +91,19 @@ record VirtualMachine(
 
   private static Disk disk(Element disk) {
     Optional<Element> source = first(disk, "source");
-    Optional<String> path = attribute(source, "file").or(() -> attribute(source, "dev"));
+    Optional<String> path = path(disk);
+    Optional<PoolVolume> poolVolume =
+        attribute(source, "pool")
+            .flatMap(pool -> attribute(source, "volume").map(name -> new PoolVolume(pool, name)));
+    List<Image> backing = new ArrayList<>();
+    Optional<Element> below = first(disk, "backingStore");
+    for (;
+        below.flatMap(VirtualMachine::path).isPresent();
+        below = first(below.get(), "backingStore"))
+      backing.add(
+          new Image(
+              path(below.get()).orElseThrow(),
+              attribute(first(below.get(), "format"), "type").orElse("raw")));
     Optional<String> secret =
         first(disk, "encryption")
             .or(() -> source.flatMap(node -> first(node, "encryption")))
@@ -84,7 +111,8 @@ record VirtualMachine(
             .flatMap(encryption -> attribute(first(encryption, "secret"), "uuid"));
     int encryptions = elements(disk, "encryption").size();
     Optional<String> obstacle = Optional.empty();
-    if (path.isEmpty())
+    if (path.isEmpty() && poolVolume.isEmpty()
+        || below.filter(store -> first(store, "source").isPresent()).isPresent())
       obstacle = Optional.of("it is not defined as a file or device on this host");
     else if (!elements(disk, "slices").isEmpty()) obstacle = Optional.of("it is a slice of a file");
     else if (encryptions > secret.stream().count())
@@ -95,6 +123,9 @@ record VirtualMachine(
     return new Disk(
         attribute(first(disk, "target"), "dev").orElse(""),
         path,
+        poolVolume,
+        backing,
+        below.isPresent(),
         attribute(first(disk, "driver"), "type").orElse("raw"),
         attribute(source, "index"),
         attribute(first(disk, "alias"), "name"),
@@ -102,6 +133,11 @@ record VirtualMachine(
         encryptions > 0,
         secret,
         obstacle);
+  }
+
+  private static Optional<String> path(Element diskOrBackingStore) {
+    Optional<Element> source = first(diskOrBackingStore, "source");
+    return attribute(source, "file").or(() -> attribute(source, "dev"));
   }
 
   static Optional<String> attribute(Optional<Element> element, String name) {
@@ -113,12 +149,13 @@ record VirtualMachine(
       DocumentBuilderFactory parsers = DocumentBuilderFactory.newInstance();
       parsers.setFeature(XMLConstants.FEATURE_SECURE_PROCESSING, true);
       parsers.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
-      return parsers
-          .newDocumentBuilder()
-          .parse(new InputSource(new StringReader(xml)))
-          .getDocumentElement();
+      parsers.setCoalescing(true);
+      parsers.setIgnoringComments(true);
+      DocumentBuilder parser = parsers.newDocumentBuilder();
+      parser.setErrorHandler(new DefaultHandler()); // Otherwise, errors are also printed.
+      return parser.parse(new InputSource(new StringReader(xml))).getDocumentElement();
     } catch (ParserConfigurationException | SAXException e) {
-      throw new IOException("cannot parse the VM definition from libvirt: " + e.getMessage(), e);
+      throw new IOException("cannot parse the VM definition: " + e.getMessage(), e);
     }
   }
 
@@ -131,9 +168,14 @@ record VirtualMachine(
 
   /** Searches direct children only, because a disk's backing files use the same element names. */
   static Optional<Element> first(Element parent, String name) {
-    return elements(parent, name).stream()
-        .filter(element -> element.getParentNode().isSameNode(parent))
-        .findFirst();
+    return children(parent).stream().filter(child -> child.getTagName().equals(name)).findFirst();
+  }
+
+  static List<Element> children(Element parent) {
+    List<Element> children = new ArrayList<>();
+    for (Node child = parent.getFirstChild(); child != null; child = child.getNextSibling())
+      if (child instanceof Element element) children.add(element);
+    return children;
   }
 
   static String text(Element parent, String name) {

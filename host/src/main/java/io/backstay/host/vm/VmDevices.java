@@ -107,7 +107,7 @@ final class VmDevices implements Devices {
       if (sharesBytes(disk, source)) return Optional.of("/etc/fstab mounts " + source);
     for (VirtualMachine machine : definedMachines())
       for (VirtualMachine.Disk used : machine.disks())
-        if (used.source().filter(source -> sharesBytes(disk, source)).isPresent())
+        if (libvirt.pathIfKnown(used).filter(source -> sharesBytes(disk, source)).isPresent())
           return Optional.of(
               "it is disk %s of the virtual machine %s".formatted(used.target(), machine.name()));
     return Optional.empty();
@@ -184,7 +184,7 @@ final class VmDevices implements Devices {
     Optional<String> source =
         recently(disk.get().uuid())
             .flatMap(machine -> machine.disk(disk.get().target()))
-            .flatMap(VirtualMachine.Disk::source);
+            .flatMap(libvirt::pathIfKnown);
     return source.isPresent()
         ? files.stack(source.get())
         : new DeviceStack(path, Set.of(path), Set.of());

@@ -112,6 +112,7 @@ class KnownHostsTest {
         List.of(),
         List.of(),
         "/g/restores",
+        List.of(),
         List.of());
   }
 
@@ -168,6 +169,7 @@ class KnownHostsTest {
             List.of(),
             List.of(),
             "/",
+            List.of(),
             List.of());
 
     assertThat(about("a1", report("h2", facts)).remedy().task())

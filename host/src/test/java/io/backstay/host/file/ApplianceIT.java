@@ -159,7 +159,7 @@ class ApplianceIT {
 
   private static void assertRefused(
       RefusalCode code, FileSystems.Disk disk, String path, String partition) {
-    assertThatThrownBy(() -> disk.find(path, partition))
+    assertThatThrownBy(() -> disk.find(path, partition, 1000))
         .asInstanceOf(type(RefusedException.class))
         .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
   }
@@ -167,7 +167,7 @@ class ApplianceIT {
   @Test
   @Order(1)
   void theJournalOfExt4IsReplayedWithoutAnAppliance(@TempDir Path to) throws Exception {
-    FileSystems.Found found = files.find("grub.cfg", "2");
+    FileSystems.Found found = files.find("grub.cfg", "2", 1000);
     try (Extraction extraction = Extraction.to(to, "grub.cfg")) {
       extraction.finish(files.copy(found.partition(), found.path(), extraction));
     }
@@ -187,10 +187,10 @@ class ApplianceIT {
     assertThat(files.readable())
         .extracting(Partition::name)
         .containsExactlyInAnyOrder("1", "2", "4", "4:@home", "5", "vg/root", "vg/small");
-    assertThat(files.find("", "4:@home").entries())
+    assertThat(files.find("", "4:@home", 1000).entries())
         .extracting(FileEntry::path)
         .containsExactly("anna");
-    assertThat(files.find("etc", "vg/root").entries())
+    assertThat(files.find("etc", "vg/root", 1000).entries())
         .extracting(FileEntry::path)
         .containsExactly("etc/fstab");
     assertRefused(RefusalCode.NOT_FOUND, files, "etc", "vg/small");
@@ -213,7 +213,7 @@ class ApplianceIT {
 
   @Test
   void anIntactExt4ThatSevenZipRejectsIsRead() throws Exception {
-    FileSystems.Found found = files.find("", "5");
+    FileSystems.Found found = files.find("", "5", 1000);
     assertThat(found.entries()).extracting(FileEntry::path).contains("lost+found");
     assertThat(files.wasRepaired(found.partition())).isFalse();
   }
@@ -243,7 +243,7 @@ class ApplianceIT {
 
   @Test
   void hostileNamesAreListedAndCopied(@TempDir Path to) throws Exception {
-    FileSystems.Found found = files.find("names", "vg/root");
+    FileSystems.Found found = files.find("names", "vg/root", 1000);
     assertThat(found.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrderElementsOf(NAMES);
@@ -264,7 +264,7 @@ class ApplianceIT {
 
   @Test
   void theApplianceIsUnprivileged() throws Exception {
-    files.find("etc", "vg/root");
+    files.find("etc", "vg/root", 1000);
     assertThat(machines())
         .singleElement()
         .satisfies(qemu ->
@@ -275,7 +275,7 @@ class ApplianceIT {
   @Test
   @Order(Integer.MAX_VALUE) // Saves one start of the appliance.
   void anotherPointTakesThePlaceOfAnIdleApplianceButNotOfOneInUse() throws Exception {
-    Partition root = files.find("data", "vg/root").partition();
+    Partition root = files.find("data", "vg/root", 1000).partition();
     List<ProcessHandle> first = machines();
     tools.run("cp", "--sparse=always", directory + "/live", directory + "/other");
     List<ProcessHandle> second;
@@ -283,12 +283,12 @@ class ApplianceIT {
       FileSink leaving =
           new Leaving(() -> {
             assertRefused(RefusalCode.BUSY, other.files, "etc", null);
-            assertThatCode(() -> files.find("etc", "vg/root")).doesNotThrowAnyException();
+            assertThatCode(() -> files.find("etc", "vg/root", 1000)).doesNotThrowAnyException();
           });
       assertThatThrownBy(() -> files.copy(root, "data", leaving)).hasMessage("the reader has left");
       assertThat(machines()).isEqualTo(first);
 
-      other.files.find("etc", "vg/root");
+      other.files.find("etc", "vg/root", 1000);
       second = machines();
       assertThat(second).hasSize(1).isNotEqualTo(first);
       first.getFirst().onExit().get();
@@ -299,7 +299,7 @@ class ApplianceIT {
   /** guestfish gets this signal when its archive is killed. */
   @Test
   void qemuEndsWithGuestfishAndTheNextRequestStartsItAgain(@TempDir Path to) throws Exception {
-    files.find("etc", "vg/root");
+    files.find("etc", "vg/root", 1000);
     ProcessHandle qemu = machines().getFirst();
     qemu.parent().orElseThrow().destroyForcibly();
     qemu.onExit().get();

@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -110,8 +111,24 @@ class PointFilesIT {
     }
   }
 
+  private FileSystems withoutLibguestfs() throws IOException {
+    Path bin = Files.createDirectory(directory.resolve("bin"));
+    for (String name :
+        List.of(
+            "nbdfuse",
+            "nbdkit",
+            "fusermount3",
+            "setpriv",
+            "prlimit",
+            "nice",
+            "unshare",
+            "partx",
+            "7zz")) Files.createSymbolicLink(bin.resolve(name), Path.of(tools.path(name)));
+    return new GuestFileSystems(new Tools(bin.toString()), Time.system(), "test");
+  }
+
   private void assertRefused(RefusalCode code, String path, String partition) {
-    assertThatThrownBy(() -> files.find(path, partition))
+    assertThatThrownBy(() -> files.find(path, partition, 1000))
         .asInstanceOf(type(RefusedException.class))
         .satisfies(e -> assertThat(e.refusal().code()).isEqualTo(code));
   }
@@ -127,12 +144,12 @@ class PointFilesIT {
 
   @Test
   void aPathIsFoundInThePartitionThatHasIt() throws Exception {
-    Found found = files.find("etc", null);
+    Found found = files.find("etc", null, 1000);
     assertThat(found.partition().name()).isEqualTo("1");
     assertThat(found.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrder("fstab", "link", "ssh");
-    FileEntry file = files.find("boot.ini", null).entries().getFirst();
+    FileEntry file = files.find("boot.ini", null, 1000).entries().getFirst();
     assertThat(file.sizeBytes()).isEqualTo(14);
     assertThat(file.modified()).isPresent();
     assertRefused(RefusalCode.NOT_FOUND, "etc/passwd", null);
@@ -187,15 +204,12 @@ class PointFilesIT {
   /** Rule V15. 7-Zip would return wrong bytes for some of these. */
   @Test
   void withoutLibguestfsTheErrorTellsHowToInstallIt() throws Exception {
-    Path bin = Files.createDirectory(directory.resolve("bin"));
-    for (String name : List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv", "partx", "7zz"))
-      Files.createSymbolicLink(bin.resolve(name), Path.of(tools.path(name)));
-    FileSystems without = new GuestFileSystems(new Tools(bin.toString()), Time.system(), "test");
+    FileSystems without = withoutLibguestfs();
     for (String feature : List.of("inline_data", "bigalloc", "encrypt")) {
       Path disk = image(feature, 32);
       tools.run("mkfs.ext4", "-q", "-O", feature, disk.toString());
       try (ServedDisk one = new ServedDisk(disk, without)) {
-        assertThatThrownBy(() -> one.files.find("", null))
+        assertThatThrownBy(() -> one.files.find("", null, 1000))
             .asInstanceOf(type(RefusedException.class))
             .satisfies(e -> assertThat(e.refusal().next()).contains("apt install guestfish"));
       }
@@ -240,6 +254,68 @@ class PointFilesIT {
     }
     assertThat(to.resolve("root.incomplete/etc/fstab")).doesNotExist();
     assertThat(to.resolve("root.incomplete/usr/lib/certs/ca.crt")).hasContent("certificate");
+  }
+
+  @Test
+  void aDiskWithSectorsOf4096BytesIsRead() throws Exception {
+    Path disk = image("4kn", 40);
+    tools.run(
+        "sh",
+        "-c",
+        "printf 'g\\nn\\n1\\n256\\n+32M\\nw\\n' | %s -b 4096 %s"
+            .formatted(tools.path("fdisk"), disk));
+    copy(directory.resolve("ext"), disk, MIB);
+    Path to = directory.resolve("from-4kn");
+
+    try (ServedDisk one = new ServedDisk(disk)) {
+      get(one.files, "etc/fstab", to);
+    }
+
+    assertThat(to.resolve("fstab")).hasContent("UUID=1 / ext4\n");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"deep", "holes"})
+  void oneUsersFilesDoNotKeepTheOthersFromBeingCopied(String kind) throws Exception {
+    Path disk = image(kind + ".img", 8);
+    tools.run("mkfs.ext4", "-q", "-b", "4096", disk.toString());
+    String name = "n".repeat(200);
+    String commands =
+        kind.equals("deep")
+            ? "mkdir %1$s\ncd %1$s\n".formatted(name).repeat(25)
+            : "write /dev/null %1$s\nsif %1$s size %2$d\n".formatted(name, 4L << 40);
+    Path script =
+        Files.writeString(
+            directory.resolve(kind + ".commands"),
+            "mkdir home\ncd home\n%scd /home\nwrite %s wanted\n"
+                .formatted(commands, directory.resolve("root/etc/fstab")));
+    tools.run("debugfs", "-w", "-f", script.toString(), disk.toString());
+    Path to = directory.resolve("from-" + kind);
+
+    try (ServedDisk one = new ServedDisk(disk)) {
+      assertThat(get(one.files, "home", to).problem())
+          .get()
+          .asString()
+          .contains("skipped", "home/nnn");
+    }
+
+    assertThat(to.resolve("home.incomplete/wanted")).hasContent("UUID=1 / ext4\n");
+    tools.run("rm", "-r", to.toString()); // Its absolute paths are too long for JUnit.
+  }
+
+  @Test
+  void programsThatReadAGuestsFilesHaveLimitsAndNoNetwork() throws Exception {
+    Assumptions.assumeTrue(tools.succeeds("unshare", "--net", "true"), "network namespaces");
+    UnprivilegedUser user =
+        UnprivilegedUser.of(tools, Files.createDirectory(directory.resolve("limited")), 1);
+    List<String> lines = new ArrayList<>();
+
+    user.run(lines::add, "sh", "-c", "readlink /proc/self/ns/net; ulimit -d; ulimit -t");
+
+    assertThat(lines)
+        .hasSize(3)
+        .doesNotContain(
+            "unlimited", Files.readSymbolicLink(Path.of("/proc/self/ns/net")).toString());
   }
 
   @Test

@@ -29,7 +29,7 @@ final class ServedDisk implements AutoCloseable {
   }
 
   static Extraction.Copied get(FileSystems.Disk from, String path, Path to) throws Exception {
-    FileSystems.Found found = from.find(path, null);
+    FileSystems.Found found = from.find(path, null, 1);
     String name = path.substring(path.lastIndexOf('/') + 1);
     try (Extraction extraction = Extraction.to(to, name.isEmpty() ? "root" : name)) {
       return extraction.finish(from.copy(found.partition(), found.path(), extraction));

@@ -12,7 +12,8 @@ import org.junit.jupiter.api.Test;
 /** Libvirt's definition of a running VM (rules V6, V8 and V9). */
 class DefinitionTest {
   private static final Map<String, NewDisk> RESTORED =
-      Map.of("vda", new NewDisk(Path.of("/srv/new/vda.img"), Optional.empty()));
+      Map.of(
+          "vda", new NewDisk(Path.of("/srv/new/vda.img"), Definition.Kind.RAW, Optional.empty()));
 
   private static final String XML =
       """
@@ -61,7 +62,8 @@ class DefinitionTest {
   void aCopyHasANewIdentityAndNoConnection() throws Exception {
     Path disk = Path.of("/srv/new/test-vda.img");
     Definition copy =
-        new Definition(XML).copy("test", Map.of("vda", new NewDisk(disk, Optional.empty())));
+        new Definition(XML)
+            .copy("test", Map.of("vda", new NewDisk(disk, Definition.Kind.RAW, Optional.empty())));
     VirtualMachine machine = VirtualMachine.parse(copy.xml());
     assertThat(machine.name()).isEqualTo("test");
     assertThat(machine.disks()).extracting(Disk::target).containsExactly("vda");
@@ -79,7 +81,7 @@ class DefinitionTest {
         new Definition(XML)
             .withDisks(
                 "web2",
-                Map.of("vda", new NewDisk(disk, Optional.empty())),
+                Map.of("vda", new NewDisk(disk, Definition.Kind.RAW, Optional.empty())),
                 Optional.of(new Definition(XML)));
     VirtualMachine machine = VirtualMachine.parse(restored.xml());
     assertThat(machine.name()).isEqualTo("web2");
@@ -150,7 +152,10 @@ class DefinitionTest {
   @Test
   void aCopyCanStartOnTopOfAnExport() throws Exception {
     NewDisk disk =
-        new NewDisk(Path.of("/srv/new/test-vda.qcow2"), Optional.of(Path.of("/srv/test-vda")));
+        new NewDisk(
+            Path.of("/srv/new/test-vda.qcow2"),
+            Definition.Kind.QCOW2,
+            Optional.of(Path.of("/srv/test-vda")));
     assertThat(new Definition(XML).copy("test", Map.of("vda", disk)).xml())
         .contains(
             "<source name=\"test-vda\" protocol=\"nbd\"><host socket=\"/srv/test-vda\""

@@ -20,7 +20,7 @@ import java.util.Optional;
 /**
  * The points of a volume in this archive's own files.
  *
- * @param bucket name of the bucket that the points are held for
+ * @param bucket the bucket and medium that the points are held for
  */
 record ArchivedPoints(ArchiveParts at, String volume, String bucket) implements LocalPoints {
   /**

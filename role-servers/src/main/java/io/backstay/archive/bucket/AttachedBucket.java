@@ -38,6 +38,7 @@ import java.util.stream.Collectors;
  */
 final class AttachedBucket {
   private static final String NOTES = "bucket";
+  private static final String MEDIUM = "medium";
   private static final String SERIES = "series-";
 
   /**
@@ -62,6 +63,7 @@ final class AttachedBucket {
   private final Guard changing = new Guard();
   private volatile Notes notes;
   private volatile Link link;
+  private volatile String medium;
   private volatile Optional<GroupCopies> copies = Optional.empty();
 
   AttachedBucket(StateFiles files, BucketSettings settings, Buckets.Group group, Time time)
@@ -77,8 +79,10 @@ final class AttachedBucket {
             new Notes(
                 link.bucket.newId(), Instant.EPOCH, Optional.empty(), Map.of(), meter.usage()));
     if (earlier.isEmpty()) files.write(NOTES, notes);
+    this.medium = files.read(MEDIUM, String.class).orElse("");
     for (String name : files.names(SERIES))
-      Series.in(files.child(name), time).ifPresent(one -> series.put(one.name().id(), one));
+      Series.in(files.child(name), () -> medium, time)
+          .ifPresent(one -> series.put(one.name().id(), one));
   }
 
   private Link link(BucketSettings settings) {
@@ -110,8 +114,20 @@ final class AttachedBucket {
   /** Checks what every change needs, and returns the locks to use for it. */
   ObjectLocks beginWriting() throws RefusedException, IOException {
     requireWritable();
-    bucket().requireMarker();
+    identify();
     return new ObjectLocks(bucket(), settings().lock());
+  }
+
+  /** Checks the bucket's marker. From then on, all series use the medium that it names. */
+  void identify() throws IOException {
+    observe(bucket().requireMarker());
+  }
+
+  private void observe(String found) throws IOException {
+    try (var _ = changing.hold()) {
+      if (!found.equals(medium)) files.write(MEDIUM, found);
+      medium = found;
+    }
   }
 
   void requireWritable() throws RefusedException {
@@ -130,7 +146,8 @@ final class AttachedBucket {
   }
 
   GroupCopies groupCopies() throws IOException {
-    String writer = bucket().key().pseudonym(notes.identity + " " + settings().history());
+    String writer =
+        bucket().key().pseudonym(String.join(" ", notes.identity, settings().history(), medium));
     try (var _ = changing.hold()) {
       if (copies.filter(one -> one.writer().equals(writer)).isEmpty())
         copies = Optional.of(new GroupCopies(files, writer));
@@ -160,7 +177,8 @@ final class AttachedBucket {
         var first =
             SeriesState.begin(
                 name, volume.volume(), volume.born().orElse(0L), settings().history());
-        series.put(name.id(), Series.in(files.child(SERIES + name.id()), first, time));
+        series.put(
+            name.id(), Series.in(files.child(SERIES + name.id()), first, () -> medium, time));
       }
       return series.get(name.id());
     }
@@ -173,6 +191,7 @@ final class AttachedBucket {
   List<PointUploads> points(ProtectionRecord volume)
       throws RefusedException, IOException, InterruptedException {
     Link now = link;
+    observe(now.bucket.medium().orElse(medium));
     SeriesName own = nameOf(volume);
     Optional<Series> mine = find(volume);
     Set<String> best =

@@ -107,43 +107,45 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
       Series series,
       BucketWork.UploadPoints work)
       throws RefusedException, IOException, InterruptedException {
-    try (Series.Open open = awaitTurn(operation, series)) {
-      operation.step("connecting to " + work.bucket(), 0);
+    operation.step("connecting to " + work.bucket(), 0);
+    try {
       ObjectLocks locks = bucket.beginWriting();
-      bucket.updateGroupCopies(locks);
-      Transfer transfer = new Uploading(operation, series, buckets, work.bucket());
-      SeriesUpload.Steps steps =
-          (record, offset) -> {
-            operation.checkpoint();
-            operation.step(
-                "uploading point %d to %s as %s"
-                    .formatted(
-                        record.point().gid(),
-                        work.bucket(),
-                        record.base().isEmpty() ? "a full image" : "a diff"),
-                record.point().sizeBytes());
-            operation.beginAt(offset);
-          };
-      SeriesUpload.Result done =
-          new SeriesUpload(
-                  open,
-                  new SeriesObjects(open, bucket.bucket(), locks, buckets.memory(), operation),
-                  new ArchivedPoints(at, operation.volume(), work.bucket()),
-                  new PieceUpload(
-                      bucket.bucket(),
-                      buckets.memory(),
-                      PieceUpload.Limits.DEFAULT,
-                      locks,
-                      transfer,
-                      work.bytesPerSecondMax()),
-                  steps,
-                  parts().config().name())
-              // Older points may depend on the damage, so they would stop every upload.
-              .run(work.newestOnly() || KnownDamage.isKnown(at.store().get(operation.volume())));
-      series.change(state -> state.uploadedAt(parts().time().now()));
-      series.trouble = Optional.empty();
-      return new WorkResult.Replicated(
-          done.way(), done.gid(), done.points(), operation.bytesSent(), operation.seconds());
+      try (Series.Open open = awaitTurn(operation, series)) {
+        bucket.updateGroupCopies(locks);
+        Transfer transfer = new Uploading(operation, series, buckets, work.bucket());
+        SeriesUpload.Steps steps =
+            (record, offset) -> {
+              operation.checkpoint();
+              operation.step(
+                  "uploading point %d to %s as %s"
+                      .formatted(
+                          record.point().gid(),
+                          work.bucket(),
+                          record.base().isEmpty() ? "a full image" : "a diff"),
+                  record.point().sizeBytes());
+              operation.beginAt(offset);
+            };
+        SeriesUpload.Result done =
+            new SeriesUpload(
+                    open,
+                    new SeriesObjects(open, bucket.bucket(), locks, buckets.memory(), operation),
+                    new ArchivedPoints(at, operation.volume(), work.bucket() + "/" + open.medium()),
+                    new PieceUpload(
+                        bucket.bucket(),
+                        buckets.memory(),
+                        PieceUpload.Limits.DEFAULT,
+                        locks,
+                        transfer,
+                        work.bytesPerSecondMax()),
+                    steps,
+                    parts().config().name())
+                // Older points may depend on the damage, so they would stop every upload.
+                .run(work.newestOnly() || KnownDamage.isKnown(at.store().get(operation.volume())));
+        series.change(state -> state.uploadedAt(parts().time().now()));
+        series.trouble = Optional.empty();
+        return new WorkResult.Replicated(
+            done.way(), done.gid(), done.points(), operation.bytesSent(), operation.seconds());
+      }
     } catch (BucketException e) {
       series.trouble = Optional.of(e.refusal());
       throw e;
@@ -194,6 +196,7 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
       RetentionPolicy shared = parts().grants().checkShared(work.shared().get(), volume);
       series.change(state -> state.sharing(shared, parts().time().now()));
     }
+    ObjectLocks locks = bucket.beginWriting();
     try (Series.Open open = awaitTurn(operation, series)) {
       new DestroyCheck(parts().servers())
           .requireExpiry(volume, operation.operation(), parts().time().now());
@@ -201,10 +204,14 @@ public record BucketTasks(ArchiveParts at, Buckets buckets, Intakes intakes)
       int before = open.uploads().best().size();
       // After a suspicious rewrite, the old points may be the only good ones (rule U14).
       if (at.points().rewrite(at.store().get(volume)).isEmpty())
-        new SeriesObjects(open, bucket.bucket(), bucket.beginWriting(), buckets.memory(), operation)
+        new SeriesObjects(open, bucket.bucket(), locks, buckets.memory(), operation)
             .retain(parts().time().now());
       int after = open.uploads().best().size();
       return new WorkResult.Retained(after, before - after, operation.seconds());
+    } catch (BucketException e) {
+      // The check tries the unfinished deletions again, and reports their failure to doctor.
+      if (!e.isTemporary()) buckets.watchOf(work.bucket()).checkNow();
+      throw e;
     }
   }
 

@@ -16,7 +16,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.Delays;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.transfer.Transfer;
 import io.backstay.wire.BucketFacts;
@@ -24,6 +24,7 @@ import io.backstay.wire.CatalogView;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,10 @@ import org.slf4j.LoggerFactory;
 final class BucketWatch {
   private static final Logger LOG = LoggerFactory.getLogger(BucketWatch.class);
   private static final Duration LOOK_EVERY = Duration.ofMinutes(5);
+
+  /** Each check lists the whole bucket, so a failure that needs an operator is retried rarely. */
+  private static final Duration LASTING_RETRY_MAX = Duration.ofHours(1);
+
   private static final Duration RETRY_MIN = Duration.ofSeconds(10);
 
   /** One percent of the pieces in each month. */
@@ -61,7 +66,8 @@ final class BucketWatch {
   private final ArchiveParts at;
   private final PieceMemory memory;
   private final Time time;
-  private final Gate wake;
+  private final PeriodicTask task;
+  private Duration retryDelay = RETRY_MIN;
   private final Instant since;
   private final AtomicLong requested = new AtomicLong();
   private volatile long served;
@@ -74,7 +80,13 @@ final class BucketWatch {
     this.at = at;
     this.memory = memory;
     this.time = at.parts().time();
-    this.wake = time.gate();
+    this.task =
+        new PeriodicTask(
+                time,
+                "check the bucket " + attached.settings().name(),
+                () -> trouble.isPresent() ? retryDelay : LOOK_EVERY,
+                this::checkIfDue)
+            .longRunning();
     this.since = time.now();
   }
 
@@ -83,39 +95,37 @@ final class BucketWatch {
   }
 
   void start() {
-    // On a hanging NFS mount, a virtual thread would block one of the few carrier threads.
-    time.forkPlatform("watch bucket " + attached.settings().name(), this::watch);
+    task.wake();
+    task.startOnPlatformThread();
   }
 
   void checkNow() {
     requested.incrementAndGet();
-    wake.open();
+    task.wake();
   }
 
   void stop() {
     isStopped = true;
-    wake.open();
+    task.stop();
   }
 
-  private void watch() {
-    try {
-      for (Duration retry = RETRY_MIN; !isStopped; ) {
-        long request = requested.get();
-        if (request > served || isDue()) {
-          trouble = tryToCheck();
-          // An operator asks for a check after a repair, so it also ends the reports of failed
-          // uploads.
-          if (trouble.isEmpty() && request > served)
-            ownSeries(_ -> true).forEach(one -> one.trouble = Optional.empty());
-
-          served = request;
-        }
-        wake.await(trouble.isPresent() ? retry : LOOK_EVERY);
-        retry = trouble.isPresent() ? Delays.longer(retry, LOOK_EVERY) : RETRY_MIN;
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  private void checkIfDue() throws InterruptedException {
+    long request = requested.get();
+    if (request > served || isDue()) {
+      boolean hadFailed = trouble.isPresent();
+      trouble = tryToCheck();
+      retryDelay = hadFailed ? Delays.longer(retryDelay, retryDelayMax()) : RETRY_MIN;
+      // An operator asks for a check after a repair, so it also ends the reports of failed uploads.
+      if (trouble.isEmpty() && request > served)
+        ownSeries(_ -> true).forEach(one -> one.trouble = Optional.empty());
+      served = request;
     }
+  }
+
+  private Duration retryDelayMax() {
+    return trouble.filter(why -> why.code() == RefusalCode.NOT_AUTHORISED).isPresent()
+        ? LASTING_RETRY_MAX
+        : LOOK_EVERY;
   }
 
   /** After a failure, the bucket is tried again at each look, so that the finding ends soon. */
@@ -149,9 +159,13 @@ final class BucketWatch {
   private void check() throws RefusedException, IOException, InterruptedException {
     Instant begun = time.now();
     CatalogView catalog = at.parts().servers().catalog();
-    attached.bucket().requireMarker();
+    attached.identify();
     if (attached.isWritable()) maintain();
-    Totals totals = new Totals(attached.groupCopies().prefixes());
+    Set<String> pseudonyms =
+        catalog.volumes().keySet().stream()
+            .map(attached.bucket().key()::pseudonym)
+            .collect(Collectors.toSet());
+    Totals totals = new Totals(attached.groupCopies().prefixes(), pseudonyms);
     attached.bucket().store().list("", totals);
     Map<String, Instant> volumes = new TreeMap<>();
     for (ProtectionRecord record : catalog.volumes().values()) {
@@ -189,12 +203,50 @@ final class BucketWatch {
         .map(newest -> newest.first().point().time());
   }
 
+  /** A lasting failure is thrown only at the end, so that all other locks are still extended. */
   private void maintain() throws RefusedException, IOException, InterruptedException {
     ObjectLocks locks = attached.beginWriting();
-    attached.updateGroupCopies(locks).tidy(attached.bucket());
-    attached.updateGroupCopies(locks);
-    attached.bucket().deleteAll(Bucket.PROBES);
-    // Extra checks read a smaller sample, so that they do not add to the month's downloads.
+    List<Step> steps = new ArrayList<>();
+    steps.add(() -> {
+      attached.updateGroupCopies(locks).tidy(attached.bucket());
+      attached.updateGroupCopies(locks);
+    });
+    volumes().forEach(record -> steps.add(() -> maintain(record, locks)));
+    steps.add(() -> attached.bucket().deleteAll(Bucket.PROBES));
+    List<BucketException> failures = new ArrayList<>();
+    for (Step step : steps)
+      try {
+        step.run();
+      } catch (BucketException e) {
+        if (e.isTemporary()) throw e;
+        failures.add(e);
+      }
+    if (!failures.isEmpty()) throw failures.getFirst();
+  }
+
+  private interface Step {
+    void run() throws RefusedException, IOException, InterruptedException;
+  }
+
+  private void maintain(ProtectionRecord record, ObjectLocks locks)
+      throws RefusedException, IOException, InterruptedException {
+    Optional<Series> series = attached.find(record);
+    // A series that is being uploaded waits for the next check. The upload extends its locks.
+    Optional<Series.Open> opened = series.isPresent() ? series.get().tryToOpen() : Optional.empty();
+    if (opened.isEmpty()) return;
+    try (Series.Open open = opened.get()) {
+      var objects = new SeriesObjects(open, attached.bucket(), locks, memory, stoppable());
+      objects.inspect(sample());
+      if (isCurrent(record, open.series().state()))
+        objects.renewLocks(
+            new SeriesRetention(open.uploads(), open.series().state(), time.now()).wanted());
+      objects.deleteDiscarded();
+    }
+  }
+
+  /** Extra checks and retries read less, so that they do not add to the month's downloads. */
+  private double sample() {
+    if (trouble.isPresent()) return 0;
     double days =
         attached
             .lastCheck()
@@ -202,21 +254,7 @@ final class BucketWatch {
                 Duration.between(last.time(), time.now()).toSeconds()
                     / (double) BucketFacts.CHECK_EVERY.toSeconds())
             .orElse(1.0);
-    for (ProtectionRecord record : volumes().toList()) {
-      Optional<Series> series = attached.find(record);
-      // A series that is being uploaded waits for the next check. The upload extends its locks.
-      Optional<Series.Open> opened =
-          series.isPresent() ? series.get().tryToOpen() : Optional.empty();
-      if (opened.isEmpty()) continue;
-      try (Series.Open open = opened.get()) {
-        var objects = new SeriesObjects(open, attached.bucket(), locks, memory, stoppable());
-        objects.inspect(DAILY_SAMPLE * Math.clamp(days, 0, 1));
-        if (isCurrent(record, open.series().state()))
-          objects.renewLocks(
-              new SeriesRetention(open.uploads(), open.series().state(), time.now()).wanted());
-        objects.deleteDiscarded();
-      }
-    }
+    return DAILY_SAMPLE * Math.clamp(days, 0, 1);
   }
 
   /**
@@ -247,6 +285,7 @@ final class BucketWatch {
   /** Adds up a listing of the whole bucket, without holding it in memory. */
   private final class Totals implements ObjectStore.Visitor {
     private final List<String> groupPrefixes;
+    private final Set<String> volumes;
     private final Set<String> ownSeries =
         ownSeries(_ -> true).map(one -> one.name().id()).collect(Collectors.toSet());
 
@@ -260,7 +299,8 @@ final class BucketWatch {
     private long hidden;
     private long cold;
 
-    Totals(List<String> groupPrefixes) {
+    Totals(List<String> groupPrefixes, Set<String> volumes) {
+      this.volumes = volumes;
       this.groupPrefixes = groupPrefixes;
     }
 
@@ -275,6 +315,7 @@ final class BucketWatch {
       if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
       if (entry.kind() == ObjectStore.Kind.COLD) cold++;
       PointIndex.volumeOf(entry)
+          .filter(volumes::contains)
           .ifPresent(volume ->
               uploaded.merge(volume, entry.received(), BinaryOperator.maxBy(Instant::compareTo)));
       Optional<ObjectStore.Entry> cover =

@@ -6,6 +6,7 @@ import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.Marker;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointUploads;
@@ -137,6 +138,8 @@ public final class Buckets {
     return switch (command) {
       case BucketCommand.ProbeBucket(BucketSettings settings) ->
           slow.answer(command, settings.name(), () -> probe(settings));
+      case BucketCommand.IdentifyBucket identify ->
+          slow.answer(command, identify.address().toString(), () -> identify(identify));
       case BucketCommand.UseBuckets use -> use(use);
       case BucketCommand.CheckBucket check -> {
         if (check.acknowledge()) named(check.bucket()).acknowledge(parts.time().now());
@@ -150,6 +153,12 @@ public final class Buckets {
     };
   }
 
+  private Reply identify(BucketCommand.IdentifyBucket wanted) throws IOException {
+    try (ObjectStore store = ObjectStore.at(wanted.address(), wanted.credentials(), parts.time())) {
+      return new Reply.BucketKeys(Marker.in(store).stream().map(Marker::keyId).distinct().toList());
+    }
+  }
+
   private Reply probe(BucketSettings settings) throws IOException {
     BucketAddress address = settings.address();
     if (address.isDirectory() && parts.devices().stack(address.url()).isOnAttachedVolume())
@@ -158,7 +167,7 @@ public final class Buckets {
               .found(
                   "the bucket would be unreadable whenever Backstay is down, or has lost that volume")
               .next("choose a directory on another disk"));
-    try (ObjectStore store = ObjectStore.at(address, settings.credentials())) {
+    try (ObjectStore store = ObjectStore.at(address, settings.credentials(), parts.time())) {
       new BucketProbe(new Bucket(store, new BucketKey(settings.key()), parts.time()))
           .run(settings.lock());
     }
@@ -250,7 +259,7 @@ public final class Buckets {
   private final class ThisGroup implements Group {
     @Override
     public ObjectStore store(BucketSettings settings) {
-      return ObjectStore.at(settings.address(), settings.credentials());
+      return ObjectStore.at(settings.address(), settings.credentials(), parts.time());
     }
 
     @Override

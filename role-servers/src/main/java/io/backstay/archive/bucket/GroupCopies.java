@@ -104,14 +104,10 @@ final class GroupCopies {
     stored = all;
   }
 
+  /** A version from another bucket does not count, because its lock was not copied with it. */
   private static boolean isThere(Bucket bucket, Stored copy) throws IOException {
-    try {
-      bucket.store().require(copy.object);
-      return true;
-    } catch (BucketException e) {
-      if (!e.isDamage()) throw e;
-      return false;
-    }
+    return BucketException.unlessDamaged(() -> bucket.store().locate(copy.object))
+        .equals(Optional.of(copy.object));
   }
 
   private Stored upload(Bucket bucket, ObjectLocks locks, String kind, File file)
@@ -151,7 +147,11 @@ final class GroupCopies {
             .map(Cbor::hash)
             .equals(Optional.of(one.getValue().contentHash))) {
           List<ObjectRef> earlier = new ArrayList<>();
-          bucket.store().list(one.getKey() + writer + "/", entry -> earlier.add(entry.object()));
+          Bucket.listOwn(
+              bucket.store(),
+              one.getKey() + writer + "/",
+              Bucket.RECORDS_MAX,
+              entry -> earlier.add(entry.object()));
           for (ObjectRef object : earlier)
             if (!object.name().equals(current.name())) bucket.store().delete(object);
         } else {

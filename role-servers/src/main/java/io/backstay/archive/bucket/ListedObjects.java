@@ -1,5 +1,6 @@
 package io.backstay.archive.bucket;
 
+import io.backstay.bucket.Bucket;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.transfer.RangeHash;
@@ -14,6 +15,9 @@ import java.util.stream.LongStream;
  * listing of a very large volume still fits in the heap.
  */
 final class ListedObjects {
+  /** Enough for a series of 64 TiB. */
+  private static final int OBJECTS_MAX = 4 << 20;
+
   private final long[] readable;
   private final long[] cold;
 
@@ -25,8 +29,10 @@ final class ListedObjects {
   static ListedObjects of(ObjectStore store, String prefix) throws IOException {
     LongStream.Builder readable = LongStream.builder();
     LongStream.Builder cold = LongStream.builder();
-    store.list(
+    Bucket.listOwn(
+        store,
         prefix,
+        OBJECTS_MAX,
         entry -> {
           if (entry.kind() == ObjectStore.Kind.DATA) readable.add(hash(entry.object()));
           if (entry.kind() == ObjectStore.Kind.COLD) cold.add(hash(entry.object()));
@@ -34,7 +40,7 @@ final class ListedObjects {
     return new ListedObjects(readable.build().sorted().toArray(), cold.build().sorted().toArray());
   }
 
-  /** Whether the listing has this version with this size. */
+  /** Whether the listing has this name with this size. Versions change if the bucket is copied. */
   boolean has(ObjectRef object) {
     return Arrays.binarySearch(readable, hash(object)) >= 0;
   }
@@ -48,7 +54,9 @@ final class ListedObjects {
   }
 
   private static long hash(ObjectRef object) {
-    return RangeHash.of(ByteBuffer.wrap(object.toString().getBytes(StandardCharsets.UTF_8)))
+    return RangeHash.of(
+            ByteBuffer.wrap(
+                (object.name() + " " + object.bytes()).getBytes(StandardCharsets.UTF_8)))
         .view()
         .getLong();
   }

@@ -64,9 +64,9 @@ final class MeteredStore implements ObjectStore {
   }
 
   @Override
-  public void require(ObjectRef object) throws IOException {
+  public ObjectRef locate(ObjectRef object) throws IOException {
     meter.add(0, 1, 0);
-    store.require(object);
+    return store.locate(object);
   }
 
   @Override

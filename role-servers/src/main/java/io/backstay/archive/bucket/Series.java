@@ -10,15 +10,19 @@ import io.backstay.wire.BucketFacts;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
  * The archive's durable notes about one {@link SeriesName series}: a file for its state, and one
- * for each {@link Upload}. Only the state and a summary stay in memory.
+ * for each {@link Upload}. Only the state and a summary stay in memory. Disks that are rotated
+ * share the state, but each {@link Marker#medium medium} has its own uploads and summary.
  *
  * <p>An upload, a retention run and the daily check must not overlap, because each decides by what
  * the others change. They take turns through {@link #tryToOpen}.
@@ -27,6 +31,7 @@ final class Series {
   private static final String STATE = "series";
   private static final String UPLOAD = "upload-";
   private static final String SUMMARY = "summary";
+  private static final String MEDIUM = "medium-";
 
   /**
    * The part of {@link BucketFacts.Copy} that would need all uploads to compute.
@@ -48,27 +53,42 @@ final class Series {
   private final Guard changing = new Guard();
   private final Queue<Upload.Damage> suspects = new ConcurrentLinkedQueue<>();
   private volatile SeriesState state;
-  private volatile Summary summary;
+  private final Supplier<String> medium;
+  private final Map<String, Summary> summaries = new ConcurrentHashMap<>();
 
   /** Why the last attempt to upload failed. Forgotten in a restart, after which it is retried. */
   volatile Optional<Refusal> trouble = Optional.empty();
 
-  private Series(StateFiles files, SeriesState state, Time time) throws IOException {
+  private Series(StateFiles files, SeriesState state, Supplier<String> medium, Time time)
+      throws IOException {
     this.files = files;
     this.state = state;
     this.time = time;
-    this.summary = files.read(SUMMARY, Summary.class).orElse(Summary.NONE);
+    this.medium = medium;
+    for (String name : files.names(MEDIUM))
+      files
+          .child(name)
+          .read(SUMMARY, Summary.class)
+          .ifPresent(summary -> summaries.put(name.substring(MEDIUM.length()), summary));
   }
 
-  /** Opens the series in this directory, or begins it with the given state. */
-  static Series in(StateFiles files, SeriesState first, Time time) throws IOException {
+  /**
+   * Opens the series in this directory, or begins it with the given state.
+   *
+   * @param medium the medium that was last seen at the bucket's address
+   */
+  static Series in(StateFiles files, SeriesState first, Supplier<String> medium, Time time)
+      throws IOException {
     if (files.read(STATE, SeriesState.class).isEmpty()) files.write(STATE, first);
-    return in(files, time).orElseThrow();
+    return in(files, medium, time).orElseThrow();
   }
 
-  static Optional<Series> in(StateFiles files, Time time) throws IOException {
+  static Optional<Series> in(StateFiles files, Supplier<String> medium, Time time)
+      throws IOException {
     Optional<SeriesState> state = files.read(STATE, SeriesState.class);
-    return state.isEmpty() ? Optional.empty() : Optional.of(new Series(files, state.get(), time));
+    return state.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new Series(files, state.get(), medium, time));
   }
 
   SeriesState state() {
@@ -80,7 +100,7 @@ final class Series {
   }
 
   Summary summary() {
-    return summary;
+    return summaries.getOrDefault(medium.get(), Summary.NONE);
   }
 
   void change(UnaryOperator<SeriesState> change) throws IOException {
@@ -93,10 +113,14 @@ final class Series {
 
   /** The uploads as they are now, for reading only. This does not wait for a turn. */
   Uploads look() throws IOException {
+    return uploadsIn(files.child(MEDIUM + medium.get()));
+  }
+
+  private static Uploads uploadsIn(StateFiles notes) throws IOException {
     Uploads uploads = new Uploads();
-    for (String name : files.names(UPLOAD)) {
+    for (String name : notes.names(UPLOAD)) {
       try {
-        files.read(name, Upload.class).ifPresent(uploads::put);
+        notes.read(name, Upload.class).ifPresent(uploads::put);
       } catch (NoSuchFileException e) {
         // Retention has just removed it.
       }
@@ -118,7 +142,7 @@ final class Series {
   Optional<Open> tryToOpen() throws IOException {
     if (!turn.tryAcquire()) return Optional.empty();
     try {
-      return Optional.of(new Open(look()));
+      return Optional.of(new Open(medium.get()));
     } catch (IOException | RuntimeException e) {
       turn.release();
       throw e;
@@ -128,9 +152,18 @@ final class Series {
   /** The right to change the series' uploads. Each change is durable when its method returns. */
   final class Open implements Closeable {
     private final Uploads uploads;
+    private final String medium;
+    private final StateFiles notes;
 
-    private Open(Uploads uploads) {
-      this.uploads = uploads;
+    private Open(String medium) throws IOException {
+      this.medium = medium;
+      this.notes = files.child(MEDIUM + medium);
+      this.uploads = uploadsIn(notes);
+    }
+
+    /** The medium that has these uploads. */
+    String medium() {
+      return medium;
     }
 
     Series series() {
@@ -143,14 +176,14 @@ final class Series {
 
     /** The upload with its references to pieces, which {@link #uploads} omits. */
     Upload whole(Upload outline) throws IOException {
-      return files
+      return notes
           .read(UPLOAD + outline.id(), Upload.class)
           .orElseThrow(
               () -> new IOException("the note about upload %s is damaged".formatted(outline.id())));
     }
 
     void put(Upload whole) throws IOException {
-      files.write(UPLOAD + whole.id(), whole);
+      notes.write(UPLOAD + whole.id(), whole);
       uploads.put(whole);
     }
 
@@ -159,7 +192,7 @@ final class Series {
     }
 
     void forget(Upload upload) throws IOException {
-      files.delete(UPLOAD + upload.id());
+      notes.delete(UPLOAD + upload.id());
       uploads.remove(upload);
     }
 
@@ -178,8 +211,8 @@ final class Series {
       try {
         for (Upload.Damage damage; (damage = suspects.poll()) != null; ) note(damage);
         Summary next = new SeriesRetention(uploads, state, time.now()).summary();
-        if (!next.equals(summary)) files.write(SUMMARY, next);
-        summary = next;
+        if (!next.equals(summaries.get(medium))) notes.write(SUMMARY, next);
+        summaries.put(medium, next);
       } finally {
         turn.release();
       }

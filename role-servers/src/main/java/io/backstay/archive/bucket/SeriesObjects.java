@@ -2,6 +2,7 @@ package io.backstay.archive.bucket;
 
 import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
+import io.backstay.bucket.BucketProbe;
 import io.backstay.bucket.ObjectLocks;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.ObjectStore;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -44,8 +46,13 @@ record SeriesObjects(
    */
   record Inspection(List<String> unlisted, List<ObjectRef> strangers) {}
 
+  /** The second check shows that the record went to the same disk as its pieces. */
   ObjectRef writeRecord(PointRecord record) throws IOException {
-    return bucket.write(record.series().records(record.id()), Cbor.write(record), locks.until());
+    bucket.requireMedium(open.medium());
+    ObjectRef stored =
+        bucket.write(record.series().records(record.id()), Cbor.write(record), locks.until());
+    bucket.requireMedium(open.medium());
+    return stored;
   }
 
   /** Checks that the store has all pieces of an upload. */
@@ -58,33 +65,42 @@ record SeriesObjects(
 
   /**
    * Compares the whole series with a listing, and notes which uploads are damaged now. A lost
-   * record is uploaded again from the archive's note.
+   * record is uploaded again from the archive's note, if its pieces are still there.
    *
    * @param sample the share of all pieces to download and authenticate, from 0 to 1
    */
   Inspection inspect(double sample) throws RefusedException, IOException, InterruptedException {
+    return inspect(open.uploads().in(Upload.State.STORED), sample);
+  }
+
+  /** Like {@link #inspect(double)}, for some of the stored uploads. */
+  Inspection inspect(List<Upload> uploads, double sample)
+      throws RefusedException, IOException, InterruptedException {
     SeriesName name = open.series().name();
-    List<ObjectRef> records = new ArrayList<>();
-    bucket
-        .store()
-        .list(
-            name.records(),
-            entry -> {
-              if (entry.kind() == ObjectStore.Kind.DATA) records.add(entry.object());
-            });
-    Set<ObjectRef> listed = Set.copyOf(records);
+    Set<ObjectRef> records = new LinkedHashSet<>();
+    Bucket.listOwn(
+        bucket.store(),
+        name.records(),
+        Bucket.RECORDS_MAX,
+        entry -> {
+          if (entry.kind() == ObjectStore.Kind.DATA) records.add(entry.object());
+        });
     ListedObjects pieces = ListedObjects.of(bucket.store(), name.pieces());
+    bucket.requireMedium(open.medium());
     List<String> unlisted = new ArrayList<>();
-    for (Upload outline : open.uploads().in(Upload.State.STORED)) {
+    for (Upload outline : uploads) {
       transfer.checkpoint();
-      Upload whole = open.whole(outline);
-      ObjectRef record = whole.object().orElseThrow();
-      if (!listed.contains(record)) unlisted.add(record.name());
-      boolean isSuspect = !listed.contains(record) || whole.damage().isPresent();
-      Upload mended = isSuspect || isSampled(sample) ? withRecord(whole) : whole;
-      Optional<Upload.Damage> damage = missing(mended, pieces);
-      if (damage.isEmpty()) damage = unreadable(mended, sample);
-      if (!mended.with(damage).equals(whole)) open.put(mended.with(damage));
+      Upload before = open.whole(outline);
+      Upload whole = records.contains(before.object().orElseThrow()) ? before : relocated(before);
+      Optional<Upload.Damage> damage = missing(whole, pieces);
+      if (damage.isEmpty()) {
+        ObjectRef record = whole.object().orElseThrow();
+        if (!records.contains(record)) unlisted.add(record.name());
+        if (!records.contains(record) || whole.damage().isPresent() || isSampled(sample))
+          whole = withRecord(whole);
+        damage = unreadable(whole, sample);
+      }
+      if (!whole.with(damage).equals(before)) open.put(whole.with(damage));
     }
     Predicate<ObjectRef> isKnown =
         one ->
@@ -92,6 +108,17 @@ record SeriesObjects(
                 .find(one.name().substring(name.records().length()).split("/")[0])
                 .isPresent();
     return new Inspection(unlisted, records.stream().filter(isKnown.negate()).toList());
+  }
+
+  /**
+   * If the record has another version now, the bucket was copied, and the copies are not locked.
+   */
+  private Upload relocated(Upload whole) throws IOException {
+    ObjectRef record = whole.object().orElseThrow();
+    return BucketException.unlessDamaged(() -> bucket.store().locate(record))
+        .filter(found -> !found.equals(record))
+        .map(found -> whole.storedAs(found).lockedUntil(Optional.empty()))
+        .orElse(whole);
   }
 
   private boolean isSampled(double sample) {
@@ -121,7 +148,7 @@ record SeriesObjects(
         batch -> {
           for (ObjectRef object : batch) {
             if (listed.isCold(object)) throw BucketException.damaged(object, "is in cold storage");
-            if (!listed.has(object)) bucket.store().require(object);
+            if (!listed.has(object)) bucket.store().locate(object);
           }
         });
   }
@@ -236,12 +263,19 @@ record SeriesObjects(
     Upload whole = open.whole(outline).discarded();
     open.put(whole);
     SeriesName name = whole.record().series();
-    if (whole.object().isPresent() && !bucket.store().delete(whole.object().get())) return false;
-    if (!bucket.deleteAll(name.records(whole.id())) || !bucket.deleteAll(name.pieces(whole.id())))
+    if (whole.object().isPresent() && !bucket.store().delete(whole.object().get())
+        || !bucket.deleteAll(name.records(whole.id()))
+        || !bucket.deleteAll(name.pieces(whole.id()))) {
+      // Some objects can be locked for longer than the note says, for example after a crash.
+      if (locks.until().isEmpty() && whole.lockedUntil().isEmpty()
+          || !new BucketProbe(bucket).canDelete())
+        throw BucketException.deletionDenied(name.pieces(whole.id()));
       return false;
+    }
     // Forget the upload only when a second look finds nothing, in case a listing was incomplete.
     for (String prefix : List.of(name.records(whole.id()), name.pieces(whole.id())))
       if (!ListedObjects.of(bucket.store(), prefix).isEmpty()) return false;
+    bucket.requireMedium(open.medium());
     open.forget(whole);
     return true;
   }

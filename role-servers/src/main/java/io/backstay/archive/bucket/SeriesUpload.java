@@ -30,6 +30,7 @@ import java.util.stream.Stream;
  * <p>For each point, every step is durable before the next one starts:
  *
  * <pre>
+ *   confirm that the store still has the uploads that the point will be based on
  *   hold the point at the archive, and note the draft
  *   upload the pieces, noting each one; an interrupted attempt resumes here
  *   confirm that the store has all pieces
@@ -68,6 +69,8 @@ record SeriesUpload(
    * @param newestOnly whether to skip the points before that one
    */
   Result run(boolean newestOnly) throws RefusedException, IOException, InterruptedException {
+    Optional<Upload> newestStored = head();
+    if (newestStored.isPresent()) objects.inspect(uploads().chain(newestStored.get()), 0);
     Set<String> before = new HashSet<>(uploads().needs().keySet());
     int pointsBefore = uploads().best().size();
     long target = local.from(0).getLast().gid();

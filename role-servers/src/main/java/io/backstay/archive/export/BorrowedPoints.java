@@ -7,6 +7,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.DamagedDataException;
 import io.backstay.seam.Guard;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.wire.BorrowCommand;
 import io.backstay.wire.Reply;
@@ -52,7 +53,7 @@ public final class BorrowedPoints {
   private final SequencedMap<Key, Open> open = new LinkedHashMap<>();
 
   private final Queue<ByteBuffer> pages = new ConcurrentLinkedQueue<>();
-  private Optional<Thread> watcher = Optional.empty();
+  private Optional<PeriodicTask> watcher = Optional.empty();
 
   public BorrowedPoints(Points points, Time time) {
     this.points = points;
@@ -66,7 +67,7 @@ public final class BorrowedPoints {
 
   public void stop() {
     try (var _ = lock.hold()) {
-      watcher.ifPresent(Thread::interrupt);
+      watcher.ifPresent(PeriodicTask::stop);
     }
     closeIf(_ -> true);
   }
@@ -137,7 +138,9 @@ public final class BorrowedPoints {
       point.users++;
       if (watcher.isEmpty())
         watcher =
-            Optional.of(time.fork("borrowed points", () -> time.repeat(IDLE_MAX, this::closeIdle)));
+            Optional.of(
+                new PeriodicTask(time, "close idle restore points", IDLE_MAX, this::closeIdle)
+                    .start());
       return point;
     }
   }

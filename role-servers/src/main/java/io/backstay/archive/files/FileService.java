@@ -11,7 +11,7 @@ import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.seam.BufferPool;
 import io.backstay.seam.DamagedDataException;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.server.CommandRights;
 import io.backstay.server.GivenCommands;
@@ -26,7 +26,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -55,9 +54,11 @@ public final class FileService {
   private static final Duration CHECK_EVERY = Duration.ofSeconds(10);
 
   private static final int LISTED_AT_ONCE = 32;
-  private static final Comparator<FileEntry> ORDER =
-      Comparator.comparing((FileEntry entry) -> entry.kind() != FileEntry.Kind.DIRECTORY)
-          .thenComparing(FileEntry::path);
+
+  /** A listing is kept in memory. Operators get up to this many entries. */
+  private static final int ENTRIES_MAX = 200_000;
+
+  private static final int ENTRIES_WITH_PASS_MAX = 10_000;
   private static final String HOLDER = "download/";
 
   /**
@@ -79,7 +80,7 @@ public final class FileService {
   private final Points holds;
   private final Images images;
   private final OpenPoints points;
-  private final Gate stopped;
+  private final PeriodicTask watcher;
   private final Set<Reader> readers = ConcurrentHashMap.newKeySet();
   private final Semaphore readerSlots = new Semaphore(READERS_MAX);
   private final Semaphore imageSlots = new Semaphore(IMAGES_MAX);
@@ -95,31 +96,27 @@ public final class FileService {
     this.holds = holds;
     this.images = images;
     this.points = new OpenPoints(this::mount, time);
-    this.stopped = time.gate();
+    this.watcher =
+        new PeriodicTask(time, "serve all downloads of files", CHECK_EVERY, this::checkReaders);
     this.buffers = parts.buffers(IMAGES_MAX * (Prefetch.AHEAD + 4), Message.ImageChunk.RANGE_BYTES);
   }
 
   public void start() throws IOException {
     host.fileSystems().cleanUp();
     for (Points.Held held : holds.held(HOLDER)) holds.release(held.volume(), held.holder());
-    time.fork("watch readers", this::watch);
+    watcher.start();
   }
 
   public void stop() {
-    stopped.open();
+    watcher.stop();
     readers.forEach(Reader::disconnect);
     points.close();
   }
 
-  private void watch() {
-    try {
-      while (!stopped.await(CHECK_EVERY)) {
-        for (Reader reader : readers) reader.check(this::authorise);
-        points.closeIdle();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  private void checkReaders() throws IOException, InterruptedException {
+    for (Reader reader : readers) reader.check(this::authorise);
+    points.closeIdle();
+    for (Reader reader : readers) reader.requireProgress();
   }
 
   public void serve(Channel channel, Message.OpenFiles open)
@@ -196,20 +193,25 @@ public final class FileService {
                 disk.partitions(), Optional.empty(), FileEntry.directory(""), false));
         return reader.end(Optional.empty());
       }
-      List<FileEntry> all = find(reader, disk, open).entries().stream().sorted(ORDER).toList();
+      int limit =
+          Math.clamp(
+              open.limit(), 1, open.pass().isPresent() ? ENTRIES_WITH_PASS_MAX : ENTRIES_MAX);
+      FileSystems.Found found = find(reader, disk, open, limit);
+      List<FileEntry> all = found.entries();
       int count = (int) Math.min(all.size(), open.limit());
       for (int from = 0; from < count; from += LISTED_AT_ONCE)
         reader.send(
             new Message.FilesListed(all.subList(from, Math.min(count, from + LISTED_AT_ONCE))));
       return reader.end(
-          Optional.of("the directory has more entries").filter(_ -> count < all.size()));
+          Optional.of("the directory has more entries")
+              .filter(_ -> found.hasMore() || count < all.size()));
     }
   }
 
   private static FileSystems.Found find(
-      Reader reader, FileSystems.Disk disk, Message.OpenFiles open)
+      Reader reader, FileSystems.Disk disk, Message.OpenFiles open, int entriesMax)
       throws RefusedException, IOException, InterruptedException {
-    FileSystems.Found found = disk.find(open.path(), open.partition().orElse(null));
+    FileSystems.Found found = disk.find(open.path(), open.partition().orElse(null), entriesMax);
     reader.send(
         new Message.FilesFound(
             disk.partitions(),
@@ -257,7 +259,7 @@ public final class FileService {
       throws RefusedException, IOException, InterruptedException {
     try (OpenPoints.Shared point = points.use(open.volume(), open.gid())) {
       reader.whenStalled(point::discard);
-      FileSystems.Found found = find(reader, point.disk(), open);
+      FileSystems.Found found = find(reader, point.disk(), open, 1);
       return reader.end(point.disk().copy(found.partition(), found.path(), reader));
     }
   }

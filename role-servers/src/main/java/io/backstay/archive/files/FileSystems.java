@@ -20,9 +20,10 @@ public interface FileSystems {
    * A path in one of the file systems.
    *
    * @param path the path with symbolic links in its directories resolved
-   * @param entries the directory's entries, or the file itself
+   * @param entries the directory's first entries, or the file itself
+   * @param hasMore whether entries were left out
    */
-  record Found(Partition partition, String path, List<FileEntry> entries) {
+  record Found(Partition partition, String path, List<FileEntry> entries, boolean hasMore) {
     /** What is at the path. */
     public FileEntry entry() {
       return entries.stream()
@@ -44,9 +45,10 @@ public interface FileSystems {
      * Searches all file systems, because a guest's paths do not identify their partition.
      *
      * @param wanted the name of a partition; null if none was specified
+     * @param entriesMax see {@link io.backstay.files.DirectoryListing}
      * @throws RefusedException unless exactly one file system contains the path
      */
-    Found find(String path, String wanted)
+    Found find(String path, String wanted, int entriesMax)
         throws RefusedException, IOException, InterruptedException;
 
     /**

@@ -32,6 +32,9 @@ final class Reader implements FileSink {
    */
   static final Duration STALL_MAX = Duration.ofMinutes(10);
 
+  /** Long enough for an appliance to boot without KVM. */
+  private static final Duration FROZEN_AFTER = Duration.ofMinutes(3);
+
   /** One pass cannot take all readers, open points or images, and so keep an operator out. */
   private static final int PER_PASS_MAX = OpenPoints.POINTS_MAX - 2;
 
@@ -46,6 +49,7 @@ final class Reader implements FileSink {
   private final Message.OpenFiles open;
   private final Time time;
   private volatile long sentNanos;
+  private volatile boolean isSending;
   private volatile Optional<Refusal> ended = Optional.empty();
   private volatile Runnable whenStalled = () -> {};
 
@@ -74,6 +78,17 @@ final class Reader implements FileSink {
           Optional.of(
               Refusal.of(RefusalCode.UNREACHABLE, "the pass cannot be checked: " + e.getMessage()));
     }
+  }
+
+  /**
+   * @throws IOException if the archive, rather than the recipient, has made no progress for minutes
+   */
+  void requireProgress() throws IOException {
+    if (!isSending && time.nanos() - sentNanos > FROZEN_AFTER.toNanos())
+      throw new IOException(
+          "reading gid %d of %s has made no progress for %d minutes, and is stopped after %d"
+              .formatted(
+                  open.gid(), open.volume(), FROZEN_AFTER.toMinutes(), STALL_MAX.toMinutes()));
   }
 
   boolean isImage() {
@@ -165,7 +180,9 @@ final class Reader implements FileSink {
       frame.payload().close();
       throw new RefusedException(ended.get());
     }
+    isSending = true;
     channel.send(frame);
     sentNanos = time.nanos();
+    isSending = false;
   }
 }

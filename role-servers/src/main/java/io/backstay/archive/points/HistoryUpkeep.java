@@ -4,13 +4,14 @@ import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.Diffs;
 import io.backstay.archive.diffs.KeptDiff;
 import io.backstay.archive.diffs.Span;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
@@ -47,7 +48,8 @@ final class HistoryUpkeep {
   private final VolumeHistories histories;
   private final Chains chains;
   private final Time time;
-  private final Gate wake;
+  private final PeriodicTask task;
+  private Duration nextPause = IDLE;
   private final AtomicBoolean started = new AtomicBoolean();
   private final Map<DiffStore, Volume> volumes = new HashMap<>();
   private volatile boolean stopped;
@@ -60,30 +62,28 @@ final class HistoryUpkeep {
     this.histories = histories;
     this.chains = chains;
     this.time = time;
-    this.wake = time.gate();
+    this.task =
+        new PeriodicTask(time, "index the restore points", () -> nextPause, this::run)
+            .longRunning();
   }
 
   /** Starts the background thread once a history is long enough to need it. */
   void notice(DiffStore diffs) {
-    if (!started.get() && diffs.hasIndex() && started.compareAndSet(false, true))
-      time.fork("upkeep of histories", this::run);
+    if (!started.get() && diffs.hasIndex() && started.compareAndSet(false, true)) task.startNow();
   }
 
   void stop() {
     stopped = true;
-    wake.open();
+    task.stop();
   }
 
-  private void run() {
-    try {
-      while (!stopped) {
-        Duration pause = round();
-        if (pause.equals(IDLE)) histories.memory().trim();
-        wake.await(pause);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+  private void run() throws IOException {
+    nextPause = IDLE;
+    nextPause = round();
+    if (nextPause.equals(IDLE)) histories.memory().trim();
+    for (Volume volume : volumes.values())
+      if (volume.failure.isPresent())
+        throw new IOException(volume.name + ": " + volume.failure.get());
   }
 
   /** Runs one round, and returns how long to pause before the next. */
@@ -121,6 +121,8 @@ final class HistoryUpkeep {
 
     private final long lastGid;
 
+    private Optional<String> failure = Optional.empty();
+
     Volume(String name, DiffStore diffs) {
       this.name = name;
       this.diffs = diffs;
@@ -142,9 +144,13 @@ final class HistoryUpkeep {
         long before = removals;
         removals = diffs.removals();
         if (removals != before) return TURN;
-        return build() ? Duration.ZERO : audit();
+        boolean isBuilding = build();
+        // After a failure, building pauses for a while, and that is no success.
+        if (time.nanos() - buildFromNanos >= 0) failure = Optional.empty();
+        return isBuilding ? Duration.ZERO : audit();
       } catch (IOException | RuntimeException e) {
         LOG.warn("{}: cannot update the index right now: {}", name, e.toString());
+        failure = Optional.of(e.toString());
         return IDLE;
       }
     }

@@ -14,7 +14,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Scrub;
 import io.backstay.model.WorkResult;
 import io.backstay.pool.Pool;
-import io.backstay.seam.Gate;
+import io.backstay.seam.PeriodicTask;
 import io.backstay.seam.Time;
 import io.backstay.transfer.Pace;
 import io.backstay.volume.OperationRole.Conclusion;
@@ -79,7 +79,7 @@ public final class Scrubber implements Task<ArchiveVolume, Scrub> {
   private final Time time;
   private final ScrubNotes notes;
   private final ScrubFindings findings;
-  private final Gate ended;
+  private final PeriodicTask task;
   private final Map<String, ReentrantLock> passes = new ConcurrentHashMap<>();
   private final Set<String> requested = ConcurrentHashMap.newKeySet();
   private final AtomicLong readBytes = new AtomicLong();
@@ -93,7 +93,7 @@ public final class Scrubber implements Task<ArchiveVolume, Scrub> {
     this.time = at.parts().time();
     this.notes = new ScrubNotes(at.parts().directory(), time);
     this.findings = new ScrubFindings(at, notes);
-    this.ended = time.gate();
+    this.task = new PeriodicTask(time, "scrub", LOOK_EVERY, this::scrubDue).longRunning();
   }
 
   /**
@@ -104,24 +104,16 @@ public final class Scrubber implements Task<ArchiveVolume, Scrub> {
   public void start(Optional<Pool> ofVolumes) {
     pool = ofVolumes;
     notes.load();
-    time.fork("scrub", this::untilStopped);
+    task.start();
   }
 
   public void stop() {
     stopped = true;
-    ended.open();
+    task.stop();
     notes.save();
   }
 
   // ---- by itself
-
-  private void untilStopped() {
-    try {
-      while (!ended.await(LOOK_EVERY)) scrubDue();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
 
   /** Does the passes that are due. One that fails or must wait is continued at the next call. */
   private void scrubDue() throws InterruptedException {

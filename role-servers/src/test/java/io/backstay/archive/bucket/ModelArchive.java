@@ -117,8 +117,8 @@ final class ModelArchive implements Buckets.Group {
 
   /** Opens the series, as each operation and the daily check do. */
   void open(Work work) throws RefusedException, IOException, InterruptedException {
+    ObjectLocks locks = attached.beginWriting();
     try (Series.Open open = series().tryToOpen().orElseThrow()) {
-      ObjectLocks locks = attached.beginWriting();
       attached.updateGroupCopies(locks);
       work.with(new SeriesObjects(open, attached.bucket(), locks, MEMORY, Transfer.UNHEARD));
     }

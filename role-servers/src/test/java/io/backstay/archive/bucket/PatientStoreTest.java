@@ -28,7 +28,9 @@ class PatientStoreTest {
 
   @BeforeEach
   void putObject() throws IOException {
-    object = store.put("kits/0123456789abcdef", ByteBuffer.wrap(CONTENT), Optional.empty());
+    object =
+        store.put(
+            "kits/0123456789abcdef/0123456789abcdef", ByteBuffer.wrap(CONTENT), Optional.empty());
   }
 
   private void failNext(int count, RefusalCode code) {

@@ -284,4 +284,31 @@ class SeriesTest {
     archive.retain();
     assertThat(archive.series().summary().points()).isLessThan(20);
   }
+
+  @Test
+  void aDeniedDeletionIsAnErrorAndIsRepeatedLater() throws Exception {
+    begin(Duration.ZERO);
+    archive.keep(keeping(1, 12));
+    for (int day = 1; day <= 45; day++) next(Duration.ofDays(1));
+    int before = objects(Bucket.PIECES).size();
+
+    store.allowsDeletion = false;
+    assertThatThrownBy(archive::retain).hasMessageContaining("refuses to delete");
+
+    store.allowsDeletion = true;
+    archive.check(0);
+    archive.retain();
+    assertThat(objects(Bucket.PIECES)).hasSizeLessThan(before);
+  }
+
+  @Test
+  void aDiffIsNeverBasedOnAPointThatTheStoreHasJustLost() throws Exception {
+    begin(Duration.ZERO);
+    archive.upload();
+    store.expire(aPiece());
+
+    next(Duration.ofHours(1));
+
+    archive.assertRestores(archive.listed().getLast());
+  }
 }

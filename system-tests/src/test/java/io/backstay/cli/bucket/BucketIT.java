@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.bucket.LiveStore;
 import io.backstay.cli.LiveGroup;
 import io.backstay.cli.harness.WrittenVolume;
+import io.backstay.device.Tools;
 import io.backstay.model.BucketAddress;
 import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
@@ -465,5 +466,49 @@ class BucketIT {
         withStore("bucket", "delete", address.url(), "vol0", "--series", lost, "--yes"),
         "locked",
         "locked");
+  }
+
+  @Test
+  @Order(11)
+  void disksThatAreRotatedEachRestoreAlone() throws Exception {
+    Path mountPoint = directory.resolve("rotated");
+    Map<String, Long> newest = new TreeMap<>();
+    for (String disk : List.of("monday", "tuesday", "monday", "tuesday")) {
+      if (newest.containsKey(disk)) Files.move(directory.resolve(disk), mountPoint);
+      else
+        withStore("bucket", "add", "rotated", Files.createDirectory(mountPoint).toString())
+            .fitting("bucket-add");
+      write(random.nextInt(30) * (long) MIB, noise(4096));
+      backUp("hash");
+      group.succeed("replicate", "vol0", "--to", "rotated", "--from", "newest");
+      newest.put(disk, Collections.max(points.keySet()));
+      Files.move(mountPoint, directory.resolve(disk));
+    }
+
+    for (String disk : newest.keySet())
+      assertLoneRestore(directory.resolve(disk).toString(), newest.get(disk));
+    group.succeed("bucket", "remove", "rotated");
+  }
+
+  @Test
+  @Order(12)
+  void aBucketContinuesAfterItWasCopiedToAnotherAddress() throws Exception {
+    Path before = Files.createDirectory(directory.resolve("before"));
+    Path after = directory.resolve("after");
+    withStore("bucket", "add", "moving", before.toString()).fitting("bucket-add");
+    upload("vol0", "moving");
+    assertRefused(
+        withStore("bucket", "add", "moving", Files.createDirectory(after).toString()),
+        "already-exists",
+        "does not contain its copy");
+
+    new Tools(System.getenv("PATH")).run("cp", "-r", before + "/.", after.toString());
+    withStore("bucket", "add", "moving", after.toString()).fitting("bucket-add");
+    write(0, noise(4096));
+    backUp("hash");
+
+    assertThat(upload("vol0", "moving")).isLessThan(MIB);
+    assertLoneRestore(after.toString(), Collections.max(points.keySet()));
+    group.succeed("bucket", "remove", "moving");
   }
 }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.host.group.Launch;
 import io.backstay.nbd.NbdClient;
+import io.backstay.nbd.NbdEndpoint;
 import io.backstay.nbd.NbdSource;
 import io.backstay.twin.Await;
 import io.backstay.wire.Cbor;
@@ -77,6 +78,10 @@ final class MachineGroup implements AutoCloseable {
     return backstay("doctor").json().path("findings").findValuesAsText("kind");
   }
 
+  long pid(String server) throws InterruptedException {
+    return group.pid(server);
+  }
+
   /** Sends SIGKILL. The supervisor restarts the server. */
   void kill(String server) throws InterruptedException {
     group.kill(server);
@@ -99,7 +104,8 @@ final class MachineGroup implements AutoCloseable {
     JsonNode export = backstay("export", volume, "--gid", Long.toString(gid)).fitting("export");
     String name = export.path("name").asText();
     try (NbdSource disk =
-        NbdSource.connect(NbdClient.address(export.path("nbdUri").asText()), name)) {
+        NbdSource.connect(
+            NbdEndpoint.at(NbdClient.address(export.path("nbdUri").asText())), name)) {
       byte[] all = new byte[(int) disk.sizeBytes()];
       for (long at = 0; (at = disk.nextData(at)) < all.length; ) {
         int length = (int) Math.min(1 << 20, all.length - at);

@@ -25,6 +25,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
@@ -160,6 +161,29 @@ class RunningDisksIT {
     assertThat(trusted)
         .as("the changed bitmap, and that of the other disk")
         .containsExactly(false, true);
+  }
+
+  /** QEMU would hang for good (rule V5). */
+  @Test
+  void theJobIsNotAbortedDuringAHandshake() throws Exception {
+    List<FrozenDisk> frozen = List.of(freeze(0), freeze(1));
+    String scratch =
+        machine.leftFiles().stream()
+            .filter(name -> name.endsWith("vda.scratch"))
+            .findFirst()
+            .orElseThrow();
+    Path flag = Files.createFile(machine.directory().resolve(scratch + ".handshake.scratch"));
+
+    CompletableFuture<Void> ending =
+        CompletableFuture.runAsync(() -> frozen.forEach(FrozenDisk::abandoned));
+    while (machine.leftFiles().stream().anyMatch(name -> name.endsWith(".nbd")))
+      machine.awaitWrites(1);
+    machine.awaitWrites(50);
+
+    assertThat(machine.virsh("backup-dumpxml", "web")).contains("vda");
+    Files.delete(flag);
+    ending.join();
+    assertThat(machine.leftFiles()).isEmpty();
   }
 
   /** QEMU would crash when the backup ends (rule V5). */

@@ -123,7 +123,7 @@ class RunningMachineIT {
         .isEqualTo(group.points("web-vda").lastKey());
     assertThat(
             machine.moment(
-                Files.readAllBytes(copies.resolve("web-test-vda.img")),
+                machine.raw(copies.resolve("web-test-vda.qcow2")),
                 Files.readAllBytes(copies.resolve("web-test-vdb.img"))))
         .isEqualTo(moment);
     Files.delete(ofOthers);

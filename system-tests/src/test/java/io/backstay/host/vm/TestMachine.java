@@ -173,11 +173,14 @@ final class TestMachine implements AutoCloseable {
   }
 
   void killQemu() throws IOException, InterruptedException {
-    List<String> arguments = List.of(machine().uuid(), "-blockdev");
+    killQemu("web");
+  }
+
+  void killQemu(String name) throws IOException, InterruptedException {
+    List<String> arguments = List.of(virsh("domuuid", name), "-blockdev");
     for (ProcessIdentity qemu : ProcessTable.ofThisMachine().withArguments(arguments))
       ProcessHandle.of(qemu.pid()).ifPresent(ProcessHandle::destroyForcibly);
-    while (machine().isRunning()
-        || !ProcessTable.ofThisMachine().withArguments(arguments).isEmpty())
+    while (isActive(name) || !ProcessTable.ofThisMachine().withArguments(arguments).isEmpty())
       Time.system().sleep(LOOK_EVERY);
   }
 
@@ -464,10 +467,14 @@ final class TestMachine implements AutoCloseable {
   /** Requires a standalone qcow2 disk that contains the data which the guest never changes. */
   void requireWhole(Path disk) throws IOException, InterruptedException {
     assertThat(tools.run("qemu-img", "info", disk.toString())).doesNotContain("backing");
+    assertThat(Arrays.equals(raw(disk), 16 * MIB, 20 * MIB, content, 0, content.length)).isTrue();
+  }
+
+  /** What a guest sees in a qcow2 image. */
+  byte[] raw(Path qcow2) throws IOException, InterruptedException {
     Path copy = at("copy");
-    tools.run("qemu-img", "convert", "-O", "raw", disk.toString(), copy.toString());
-    byte[] all = Files.readAllBytes(copy);
-    assertThat(Arrays.equals(all, 16 * MIB, 20 * MIB, content, 0, content.length)).isTrue();
+    tools.run("qemu-img", "convert", "-f", "qcow2", "-O", "raw", qcow2.toString(), copy.toString());
+    return Files.readAllBytes(copy);
   }
 
   /** The files that Backstay left next to the disks. */

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -187,7 +188,7 @@ class UnusualMachinesIT {
     host.virsh("secret-set-value", secret, "--file", word.toString(), "--plain");
 
     JsonNode added = group.other("vm", "add", name, "--schedule", "1d");
-    restore(name, "--as", name + "2");
+    restore(name, "--as", name + "2", "--format", "raw");
 
     assertThat(added.path("warnings").toString()).contains("vda is encrypted, but its backups");
     assertThat(source(name + "2", "vda")).hasSameBinaryContentAs(plain);
@@ -224,7 +225,117 @@ class UnusualMachinesIT {
   @Test
   void aMissingBackingFileFailsTheBackupWithAReason() throws Exception {
     Path base = image("base", 11);
-    Path overlay = directory.resolve("overlay");
+    define("chain", qcow2Disk(overlay("overlay", base), "vda", ""));
+    group.other("vm", "add", "chain");
+    Files.delete(base);
+
+    assertThat(group.refused("backup", "full", "chain-vda"))
+        .contains("cannot open disk vda of VM chain");
+    assertThat(group.refused("doctor", "chain-definition"))
+        .contains("vm-incomplete", "its last backup failed");
+  }
+
+  @Test
+  void aRestoredMachineKeepsItsDiskFormatsAndAutostart() throws Exception {
+    Path plain = image("kind-a.plain", 31);
+    Path qcow2 = directory.resolve("kind-a");
+    tools.run("qemu-img", "convert", "-O", "qcow2", plain.toString(), qcow2.toString());
+    Path raw = image("kind-b", 32);
+    define("kind", qcow2Disk(qcow2, "vda", "") + disk(raw, "vdb"));
+    host.virsh("autostart", "kind");
+    group.other("vm", "add", "kind", "--schedule", "1d");
+    host.virsh("undefine", "kind");
+
+    restore("kind", "--in-place");
+    restore("kind", "--as", "kind2", "--format", "raw");
+
+    assertThat(plain).hasBinaryContent(host.raw(source("kind", "vda")));
+    assertThat(source("kind", "vdb")).hasSameBinaryContentAs(raw);
+    assertThat(source("kind2", "vda")).hasSameBinaryContentAs(plain);
+    assertThat(host.virsh("list", "--all", "--autostart", "--name").strip()).isEqualTo("kind");
+  }
+
+  @Test
+  void aDiskIsRestoredOnlyToAnEmptyBlockDevice() throws Exception {
+    Assumptions.assumeTrue(Files.isWritable(Path.of("/dev/loop-control")), "loop devices");
+    Path original = image("block-a", 33);
+    define("block", disk(original, "vda"));
+    group.other("vm", "add", "block", "--schedule", "1d");
+    Path backing = Files.write(directory.resolve("loop"), new byte[4 << 20]);
+    String device = tools.run("losetup", "--find", "--show", backing.toString()).strip();
+    try {
+      restore("block", "--as", "block2", "--device", "vda=" + device);
+
+      assertThat(source("block2", "vda")).hasToString(device);
+      assertThat(backing).hasSameBinaryContentAs(original);
+      assertThat(
+              group.refused(
+                  "vm", "restore", "block", "--as", "block3", "--device", "vda=" + device))
+          .contains("it contains data");
+    } finally {
+      tools.run("losetup", "--detach", device);
+    }
+  }
+
+  @Test
+  void aDiskInAStoragePoolIsBackedUpWhileItsMachineIsOff() throws Exception {
+    Path pool = Files.createDirectory(directory.resolve("pool"));
+    Path volume = image(pool.resolve("a"), 34);
+    host.virsh("pool-create-as", "images", "dir", "--target", pool.toString());
+    define(
+        "pooled",
+        "<disk type='volume'><driver type='raw'/><source pool='images' volume='a'/><target dev='vda'/></disk>");
+
+    group.other("vm", "add", "pooled", "--schedule", "1d");
+    restore("pooled", "--as", "pooled2");
+
+    assertThat(source("pooled2", "vda")).hasSameBinaryContentAs(volume);
+  }
+
+  /**
+   * Rule U5. The guest has written a qcow2 header, which names a file of the host, to a raw disk.
+   */
+  @Test
+  void theFormatOfABackingFileIsNeverGuessed() throws Exception {
+    Path secret = image("secret", 35);
+    Path base = overlay("guess-base", secret);
+    tools.run("truncate", "-s", "4M", base.toString());
+    Path top = overlay("guess-top", base);
+    // qemu-img before 6.1 did not require the header extension with the backing file's format.
+    String header = Files.readString(top, StandardCharsets.ISO_8859_1);
+    Files.writeString(top, header.replace("\u00e2y*\u00ca", "none"), StandardCharsets.ISO_8859_1);
+    define(
+        "guess",
+        qcow2Disk(
+            top,
+            "vda",
+            "<backingStore type='file'><format type='raw'/><source file='%s'/><backingStore/></backingStore>"
+                .formatted(base)));
+    define("unnamed", qcow2Disk(top, "vda", ""));
+
+    group.other("vm", "add", "guess", "--schedule", "1d");
+    restore("guess", "--as", "guess2", "--format", "raw");
+
+    assertThat(source("guess2", "vda")).hasSameBinaryContentAs(base);
+    host.virsh("undefine", "guess");
+    assertThat(group.refused("vm", "add", "unnamed", "--schedule", "1d"))
+        .contains("guessing it is unsafe");
+  }
+
+  @Test
+  void aDiskIsDurableOnceARestoreWithStartHasSucceeded() throws Exception {
+    Path original = image("soon-a", 36);
+    define("soon", disk(original, "vda"));
+    group.other("vm", "add", "soon", "--schedule", "1d");
+
+    restore("soon", "--as", "soon2", "--start");
+    host.killQemu("soon2");
+
+    assertThat(original).hasBinaryContent(host.raw(source("soon2", "vda")));
+  }
+
+  private Path overlay(String name, Path base) throws Exception {
+    Path overlay = directory.resolve(name);
     tools.run(
         "qemu-img",
         "create",
@@ -236,12 +347,13 @@ class UnusualMachinesIT {
         "-b",
         base.toString(),
         overlay.toString());
-    define("chain", disk(overlay, "vda").replace("<source", "<driver type='qcow2'/><source"));
-    group.other("vm", "add", "chain");
-    Files.delete(base);
+    return overlay;
+  }
 
-    assertThat(group.refused("backup", "full", "chain-vda"))
-        .contains("cannot open disk vda of VM chain");
+  private static String qcow2Disk(Path file, String target, String backing) {
+    return disk(file, target)
+        .replace("<source", "<driver type='qcow2'/><source")
+        .replace("<target", backing + "<target");
   }
 
   private JsonNode restore(String... arguments) throws Exception {

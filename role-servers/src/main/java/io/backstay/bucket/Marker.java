@@ -1,0 +1,54 @@
+package io.backstay.bucket;
+
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The object that identifies a bucket, wherever it is moved. All information is in its name.
+ *
+ * @param keyId the {@link BucketKey#id id} of the key that encrypts the bucket
+ * @param medium a random id. Disks that take turns at one mount point share a key, but each is a
+ *     separate medium with its own restore points
+ * @param signature proves that a holder of the key chose the medium. Otherwise, an intruder could
+ *     empty the bucket unnoticed, by passing it off as a new disk
+ */
+public record Marker(String keyId, String medium, String signature) {
+  private static final Pattern NAME =
+      Pattern.compile(Bucket.MARKER + "(ID)(?:-(ID)-(ID))?".replace("ID", "[0-9a-f]{16}"));
+  private static final int MARKERS_MAX = 100;
+
+  static Marker of(BucketKey key, String medium) {
+    return new Marker(key.id(), medium, key.pseudonym("/medium/" + medium));
+  }
+
+  /** The markers in a store. Those of an older format have an empty medium and signature. */
+  public static Set<Marker> in(ObjectStore store) throws IOException {
+    Set<Marker> markers = new HashSet<>();
+    store.list(
+        Bucket.MARKER,
+        entry -> {
+          Matcher name = NAME.matcher(entry.object().name());
+          if (name.matches())
+            markers.add(
+                new Marker(
+                    name.group(1),
+                    Objects.requireNonNullElse(name.group(2), ""),
+                    Objects.requireNonNullElse(name.group(3), "")));
+          if (markers.size() > MARKERS_MAX)
+            throw BucketException.invalidListing("it has too many markers");
+        });
+    return markers;
+  }
+
+  boolean isSignedBy(BucketKey key) {
+    return equals(of(key, medium));
+  }
+
+  String name() {
+    return "%s%s-%s-%s".formatted(Bucket.MARKER, keyId, medium, signature);
+  }
+}

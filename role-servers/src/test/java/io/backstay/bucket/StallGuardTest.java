@@ -1,0 +1,49 @@
+package io.backstay.bucket;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.seam.Time;
+import io.backstay.twin.ManualTime;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+
+class StallGuardTest {
+  private final ManualTime time = new ManualTime(Instant.EPOCH, 1);
+  private final StallGuard guard = new StallGuard(Path.of("/mnt/nfs"), time);
+
+  @Test
+  void aHungRequestFailsAndNeverTouchesItsCallersBuffer() throws Exception {
+    Semaphore mount = new Semaphore(0);
+    AtomicBoolean isTouched = new AtomicBoolean();
+    CompletableFuture<Thread> hung = new CompletableFuture<>();
+    FutureTask<String> request =
+        new FutureTask<>(() ->
+            guard.run(
+                "list",
+                caller -> {
+                  hung.complete(Thread.currentThread());
+                  mount.acquireUninterruptibly();
+                  caller.access(() -> isTouched.set(true));
+                  return "late";
+                }));
+    Time.system().fork("caller", request);
+    hung.get();
+    while (!request.isDone()) time.advance(Duration.ofSeconds(1));
+
+    assertThatThrownBy(request::get).hasMessageContaining("/mnt/nfs does not respond");
+    assertThatThrownBy(() -> guard.run("list", _ -> "another thread"))
+        .isInstanceOf(BucketException.class);
+
+    mount.release();
+    hung.get().join();
+    assertThat(isTouched).isFalse();
+    assertThat(guard.<String>run("list", _ -> "recovered")).isEqualTo("recovered");
+  }
+}

@@ -1,0 +1,64 @@
+package io.backstay.roles;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.seam.Directory;
+import io.backstay.seam.Gate;
+import io.backstay.seam.OtherTime;
+import io.backstay.seam.Time;
+import java.time.Duration;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** The console's users cannot delete the files that they restore, so the archive does. */
+@Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class TemporaryRestoresIT {
+  private volatile Duration skipped = Duration.ZERO;
+
+  /** Runs the hourly tasks all the time. */
+  private final Time time =
+      new OtherTime(Time.system()) {
+        @Override
+        public Instant now() {
+          return super.now().plus(skipped);
+        }
+
+        @Override
+        public Gate gate() {
+          Gate gate = super.gate();
+          return new Gate() {
+            @Override
+            public void open() {
+              gate.open();
+            }
+
+            @Override
+            public boolean await(Duration atMost) throws InterruptedException {
+              return gate.await(
+                  atMost.equals(Duration.ofHours(1)) ? Duration.ofMillis(10) : atMost);
+            }
+          };
+        }
+      };
+
+  @RegisterExtension final TwinGroup group = new TwinGroup(time);
+
+  @Test
+  void onlyTemporaryFilesAreDeletedAndOnlyAfterAWeek() throws Exception {
+    group.start();
+    group.addVolume(TwinGroup.MIB, 7);
+    group.backUp("r1/backup", 2);
+    group.restored("r2/restore", 0, "/restore/kept.img");
+    group.restored("r3/restore", 0, "/restore/old.temporary.img");
+    skipped = Duration.ofDays(2);
+    group.restored("r4/restore", 0, "/restore/new.temporary.img");
+
+    skipped = Duration.ofDays(8);
+    Directory restores = group.archive.disk.directory("/restore");
+    while (restores.list().contains("old.temporary.img")) TwinGroup.pause();
+
+    assertThat(restores.list()).containsExactlyInAnyOrder("kept.img", "new.temporary.img");
+  }
+}

@@ -1,0 +1,164 @@
+package io.backstay.worker;
+
+import io.backstay.activity.ServerCalls;
+import io.backstay.model.Point;
+import io.backstay.model.ProtectionRecord;
+import io.backstay.model.RefusedException;
+import io.backstay.model.Reservation;
+import io.backstay.model.Role;
+import io.backstay.planning.NewCopyPlanner;
+import io.backstay.seam.Time;
+import io.backstay.wire.CatalogView;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.Servers;
+import io.backstay.workflow.ChangePrimary;
+import io.backstay.workflow.FullBackup;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.RunInput;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps backups running while a volume's primary archive is down (rule R6). A backup that has
+ * waited for it is redirected to another copy, which becomes the primary. Replication brings the
+ * new points to the former primary when it returns, and it then takes over again. No point is
+ * deleted.
+ *
+ * <p>A volume is left alone until it needs a backup, because the other copy may be behind, and
+ * restores use the primary by default. For one thread.
+ */
+final class PrimaryFailover {
+  static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  /** Long enough for a restart of the archive. */
+  static final Duration FAILOVER_AFTER = Duration.ofMinutes(2);
+
+  /** Limits the runs for a volume whose change is refused. */
+  static final Duration RETRY_AFTER = Duration.ofMinutes(1);
+
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryFailover.class);
+
+  /** What this task needs from Temporal. */
+  interface Workflows {
+    Optional<RunInput<?>> input(String workflowId) throws IOException;
+
+    void start(ChangePrimary.Input input) throws RefusedException, IOException;
+  }
+
+  private final Servers servers;
+  private final Workflows workflows;
+  private final Time time;
+  private final NewCopyPlanner planner;
+  private final Silences silences;
+
+  /** When the last change of each volume was started. */
+  private final Map<String, Long> startedNanos = new HashMap<>();
+
+  PrimaryFailover(Servers servers, Workflows workflows, Time time) {
+    this.servers = servers;
+    this.workflows = workflows;
+    this.time = time;
+    this.planner = new NewCopyPlanner(new ServerCalls(servers, time));
+    this.silences = new Silences(time);
+  }
+
+  static Workflows through(Runs runs) {
+    return new Workflows() {
+      @Override
+      public Optional<RunInput<?>> input(String workflowId) throws IOException {
+        return runs.open(workflowId).flatMap(Runs.Open::input);
+      }
+
+      @Override
+      public void start(ChangePrimary.Input input) throws RefusedException, IOException {
+        runs.start(input);
+      }
+    };
+  }
+
+  void check() throws IOException, InterruptedException {
+    CatalogView view = servers.catalog();
+    if (view.isCopy() || view.servers(Role.ARCHIVE).size() < 2) return;
+    Set<String> up = planner.up(view).keySet();
+    silences.saw(view, up);
+    startedNanos.values().removeIf(nanos -> time.nanos() - nanos > RETRY_AFTER.toNanos());
+    Map<String, Duration> silent = silences.silent();
+    Map<String, Reservation> reserved = new HashMap<>();
+    view.reservations().forEach(reservation -> reserved.put(reservation.volume(), reservation));
+    for (ProtectionRecord record : view.volumes().values()) {
+      if (startedNanos.containsKey(record.volume()) || !up.contains(record.storage())) continue;
+      Reservation reservation = reserved.get(record.volume());
+      boolean isDown =
+          silent.getOrDefault(record.primary(), Duration.ZERO).compareTo(FAILOVER_AFTER) >= 0;
+      if (isDown && reservation != null) failOver(record, reservation, up);
+      else if (reservation == null && record.preferredPrimary().filter(up::contains).isPresent())
+        failBack(record);
+    }
+  }
+
+  private void failOver(ProtectionRecord record, Reservation reservation, Set<String> up)
+      throws IOException, InterruptedException {
+    Optional<ChangePrimary.Failover> waiting =
+        switch (workflows.input(reservation.workflowId()).orElse(null)) {
+          case FullBackup.Input backup when backup.archive() == null ->
+              Optional.of(new ChangePrimary.Failover(true, backup.rateLimit()));
+          case HashBackup.Input backup when backup.archive() == null ->
+              Optional.of(new ChangePrimary.Failover(false, backup.rateLimit()));
+          case null, default -> Optional.empty();
+        };
+    if (waiting.isEmpty()) return;
+    Map<String, Long> newest = new LinkedHashMap<>();
+    for (String archive : record.copiesBut(record.primary()))
+      if (up.contains(archive) && record.streamsTo(archive) == record.streamsTo(record.primary()))
+        newestGid(record, archive).ifPresent(gid -> newest.put(archive, gid));
+    newest.entrySet().stream()
+        .max(Map.Entry.comparingByValue())
+        .ifPresent(best ->
+            start(new ChangePrimary.Input(record.volume(), best.getKey(), true, waiting.get())));
+  }
+
+  private void failBack(ProtectionRecord record) throws InterruptedException {
+    String preferred = record.preferredPrimary().orElseThrow();
+    // In this order, a point that arrives between the two questions cannot hide that it is current.
+    Optional<Long> current = newestGid(record, record.primary());
+    if (current.isPresent()
+        && newestGid(record, preferred).filter(gid -> gid >= current.get()).isPresent())
+      start(new ChangePrimary.Input(record.volume(), preferred, false));
+  }
+
+  /** Empty unless the archive has a restore point, and reports no damage. */
+  private Optional<Long> newestGid(ProtectionRecord record, String archive)
+      throws InterruptedException {
+    try {
+      return servers
+          .ask(archive, new Command.ListVolumes(record.volume()), Reply.Volumes.class)
+          .find(record.volume())
+          .filter(facts -> facts.recordVersion() >= record.born().orElse(0L))
+          .filter(facts -> facts.troubles().stream().noneMatch(ReportedProblem::invitesHeal))
+          .flatMap(Reply.VolumeFacts::newest)
+          .map(Point::gid);
+    } catch (RefusedException | IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** A failure must not hold up the other volumes. */
+  private void start(ChangePrimary.Input input) {
+    startedNanos.put(input.volume(), time.nanos());
+    try {
+      workflows.start(input);
+      LOG.info("started to {}", input.summary());
+    } catch (RefusedException | IOException e) {
+      LOG.warn("could not {}: {}", input.summary(), e.getMessage());
+    }
+  }
+}

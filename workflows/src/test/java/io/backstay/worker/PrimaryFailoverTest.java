@@ -1,0 +1,67 @@
+package io.backstay.worker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.model.ProtectionRecord;
+import io.backstay.twin.ManualTime;
+import io.backstay.workflow.ChangePrimary;
+import io.backstay.workflow.HashBackup;
+import io.backstay.workflow.Replicate;
+import java.time.Duration;
+import java.time.Instant;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Rule R6: backups continue while the primary archive is down. */
+class PrimaryFailoverTest {
+  private final TestGroup group = TestGroup.start();
+  private final ManualTime clock = new ManualTime(Instant.EPOCH, 1);
+  private final PrimaryFailover failover =
+      new PrimaryFailover(group.servers, PrimaryFailover.through(group.runs), clock);
+  private final HashBackup.Input backup = new HashBackup.Input("vol0", null, null);
+
+  @BeforeEach
+  void replicate() throws Exception {
+    group.servers.addArchive("a1");
+    group.completed(new Replicate.Input("vol0", "a1", null, null, null), Replicate.Result.class);
+    failover.check();
+    group.servers.stop("a0");
+  }
+
+  @AfterEach
+  void close() {
+    group.close();
+  }
+
+  private ProtectionRecord record() {
+    return group.servers.recordAt("c0", "vol0").orElseThrow();
+  }
+
+  private void checkAfter(Duration duration) throws Exception {
+    clock.advance(duration);
+    failover.check();
+  }
+
+  @Test
+  void aWaitingBackupMovesToTheOtherCopyAfterTwoMinutes() throws Exception {
+    Started waiting = group.runs.start(backup);
+    group.until(() -> !group.servers.reservations().isEmpty());
+
+    checkAfter(PrimaryFailover.FAILOVER_AFTER.minusSeconds(1));
+    assertThat(group.runs.last(new ChangePrimary.Input("vol0", "a1", true).workflowId())).isEmpty();
+    checkAfter(Duration.ofSeconds(1));
+
+    assertThat(group.await(waiting)).isInstanceOf(Outcome.Terminated.class);
+    group.until(() -> record().primary().equals("a1"));
+    assertThat(record().copies()).containsExactly("a1", "a0");
+    assertThat(record().preferredPrimary()).contains("a0");
+  }
+
+  @Test
+  void aVolumeThatNeedsNoBackupKeepsItsPrimary() throws Exception {
+    checkAfter(Duration.ofDays(1));
+
+    assertThat(group.runs.last(new ChangePrimary.Input("vol0", "a1", true).workflowId())).isEmpty();
+  }
+}
