@@ -34,6 +34,7 @@ import io.backstay.net.NettyNetwork;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.FixedTime;
+import io.backstay.seam.Gate;
 import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
@@ -88,6 +89,23 @@ class OtherHostsIT {
     @Override
     public long nanos() {
       return 5 * time.nanos();
+    }
+
+    /** Shortens the pause between heartbeats, but not the timeouts for replies. */
+    @Override
+    public Gate gate() {
+      Gate gate = time.gate();
+      return new Gate() {
+        @Override
+        public void open() {
+          gate.open();
+        }
+
+        @Override
+        public boolean await(Duration atMost) throws InterruptedException {
+          return gate.await(atMost.equals(Duration.ofSeconds(10)) ? atMost.dividedBy(5) : atMost);
+        }
+      };
     }
 
     @Override
