@@ -21,6 +21,8 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -76,15 +78,24 @@ public final class PathHandle implements Closeable {
     }
   }
 
-  private interface Step {
+  /** Opens an entry of a directory, as {@link #child} and {@link #createChild} do. */
+  public interface Step {
     PathHandle next(PathHandle parent, String name) throws IOException;
   }
 
   private static PathHandle walk(Path real, Step step) throws IOException {
-    PathHandle current = new PathHandle(LinuxFile.open("/", Linux.O_PATH));
-    for (Path name : real)
+    List<String> names = new ArrayList<>();
+    real.forEach(name -> names.add(name.toString()));
+    return walk(new PathHandle(LinuxFile.open("/", Linux.O_PATH)), names, step);
+  }
+
+  /** Descends through the named directories. Takes ownership of {@code start}, even on failure. */
+  public static PathHandle walk(PathHandle start, List<String> names, Step step)
+      throws IOException {
+    PathHandle current = start;
+    for (String name : names)
       try (PathHandle parent = current) {
-        current = step.next(parent, name.toString());
+        current = step.next(parent, name);
       }
     return current;
   }

@@ -104,10 +104,24 @@ final class DiskOperations {
   private void change(PoolWork.ChangeDisk work) throws RefusedException, IOException {
     switch (work.change()) {
       case ADD -> pool.add(work.path());
-      case FAIL ->
-          pool.fail(work.path(), work.acceptLoss() ? Pool.Loss.ACCEPTED : Pool.Loss.REFUSED);
+      case FAIL -> {
+        if (!work.healthy()) requireUnhealthy(work.path());
+        pool.fail(work.path(), work.acceptLoss() ? Pool.Loss.ACCEPTED : Pool.Loss.REFUSED);
+      }
       case DRAIN -> pool.drain(work.path());
     }
+  }
+
+  /** Repeating the command after a replacement must not give up the new disk. */
+  private void requireUnhealthy(String path) throws RefusedException, IOException {
+    pool.probe();
+    if (pool.facts().isHealthy(path))
+      throw new RefusedException(
+          Refusal.of(RefusalCode.WRONG_STATE, "the disk at %s is healthy".formatted(path))
+              .attempted("give up %s of %s".formatted(path, archive))
+              .found("if another disk was mounted there before, that one has already been given up")
+              .next(
+                  "to remove a working disk, use 'backstay disk drain'; to give it up anyway, add --healthy"));
   }
 
   Optional<OperationReport> watch(String operation) {

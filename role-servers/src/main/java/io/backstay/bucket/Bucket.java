@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
  * An object store together with its key. Thread-safe.
  *
  * <pre>
- *   backstay-KEYID-MEDIUM-MAC           the {@link Marker}
+ *   backstay-KEYID-MEDIUM-MAC           the {@link BucketMarker}
  *   kits/WRITER/ID                      a recovery kit, encrypted with the operator's passphrase
  *   catalogs/WRITER/ID                  a copy of the catalog
  *   records/VOLUME/SERIES/UPLOAD/ID     a {@link PointRecord}
@@ -74,7 +74,7 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
    * Checks that this is still a place that the key was made for. Otherwise, uploads could fill the
    * empty mount point of a missing disk.
    *
-   * @return the id of the {@link Marker#medium medium}
+   * @return the id of the {@link BucketMarker#medium medium}
    */
   public String requireMarker() throws IOException {
     return medium()
@@ -88,9 +88,9 @@ public record Bucket(ObjectStore store, BucketKey key, Time time) {
 
   /** Like {@link #requireMarker}, but empty if the marker is missing. */
   public Optional<String> medium() throws IOException {
-    return Marker.in(store).stream()
+    return BucketMarker.in(store).stream()
         .filter(marker -> marker.isSignedBy(key))
-        .map(Marker::medium)
+        .map(BucketMarker::medium)
         .min(Comparator.naturalOrder());
   }
 

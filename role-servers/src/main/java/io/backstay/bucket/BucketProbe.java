@@ -28,7 +28,7 @@ public record BucketProbe(Bucket bucket) {
    * @param lock zero if no locks are wanted
    */
   public void run(Duration lock) throws IOException {
-    boolean isNew = Marker.in(bucket.store()).isEmpty();
+    boolean isNew = BucketMarker.in(bucket.store()).isEmpty();
     if (!isNew && bucket.medium().isEmpty())
       throw refused(
           RefusalCode.NOT_EMPTY,
@@ -49,7 +49,7 @@ public record BucketProbe(Bucket bucket) {
       bucket
           .store()
           .put(
-              Marker.of(bucket.key(), bucket.newId()).name(),
+              BucketMarker.of(bucket.key(), bucket.newId()).name(),
               ByteBuffer.wrap(MARKER_TEXT),
               Optional.empty());
   }

@@ -191,7 +191,7 @@ final class DirectoryStore implements ObjectStore {
     try (PathHandle parent = descend(parents(directory), PathHandle::child)) {
       parent.delete(directory.getLast());
     } catch (DirectoryNotEmptyException e) {
-      // The upload has more objects.
+      // Deleting the last object of this upload will remove the directory.
     }
   }
 
@@ -222,17 +222,8 @@ final class DirectoryStore implements ObjectStore {
     return parts.subList(0, parts.size() - 1);
   }
 
-  private interface Step {
-    PathHandle next(PathHandle parent, String name) throws IOException;
-  }
-
-  private PathHandle descend(List<String> names, Step step) throws IOException {
-    PathHandle current = openRoot();
-    for (String name : names)
-      try (PathHandle parent = current) {
-        current = step.next(parent, name);
-      }
-    return current;
+  private PathHandle descend(List<String> names, PathHandle.Step step) throws IOException {
+    return PathHandle.walk(openRoot(), names, step);
   }
 
   /**

@@ -105,7 +105,7 @@ final class S3Store implements ObjectStore {
             .overrideConfiguration(all ->
                 all.defaultProfileFile(ProfileFile.aggregator().build())
                     .apiCallAttemptTimeout(REQUEST_TIMEOUT)
-                    .addExecutionInterceptor(new ResponseLimit()))
+                    .addExecutionInterceptor(new ResponseSizeLimit()))
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
             .addPlugin(LegacyMd5Plugin.create())

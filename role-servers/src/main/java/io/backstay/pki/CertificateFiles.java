@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.util.Objects;
 
@@ -32,6 +33,16 @@ public record CertificateFiles(Path certificate, Path key) {
   static CertificateFiles named(String name, Path directory) {
     return new CertificateFiles(
         directory.resolve(name + CERTIFICATE), directory.resolve(name + ".key"));
+  }
+
+  /** Reads a certificate from a directory that the server user can modify. Follows no link. */
+  public static X509Certificate readCertificate(Path file) throws IOException {
+    return Pem.certificate(SmallFile.read(file), file.toString());
+  }
+
+  /** Like {@link #readCertificate}, for a private key. */
+  public static PrivateKey readKey(Path file) throws IOException {
+    return Pem.privateKey(SmallFile.read(file), file.toString());
   }
 
   /**

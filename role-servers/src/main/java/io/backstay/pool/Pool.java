@@ -271,6 +271,15 @@ public final class Pool implements Closeable {
   }
 
   /**
+   * Checks now whether the disks respond, so that {@link #facts} shows one that was just removed.
+   */
+  public void probe() throws IOException {
+    try (var _ = membership.hold()) {
+      if (open.isPresent()) open.get().disks().probe();
+    }
+  }
+
+  /**
    * Starts to move a disk's shards to other disks. When it holds none, it leaves the pool and
    * {@link #facts}. Idempotent until then. {@link #add} cancels it.
    */

@@ -101,7 +101,7 @@ public final class Targets {
           .filter(time -> !time.isAfter(record.changed()))
           .isPresent()) devices.delete(record.path());
     } catch (InUseException | RefusedException e) {
-      // The next round tries again.
+      // The file is in use. It is deleted by a later check, once it has been released.
     }
   }
 

@@ -3,9 +3,8 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.seam.Directory;
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
+import io.backstay.twin.ShortenedInterval;
 import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -19,27 +18,10 @@ class TemporaryRestoresIT {
 
   /** Runs the hourly tasks all the time. */
   private final Time time =
-      new OtherTime(Time.system()) {
+      new ShortenedInterval(Duration.ofHours(1), Duration.ofMillis(10)) {
         @Override
         public Instant now() {
           return super.now().plus(skipped);
-        }
-
-        @Override
-        public Gate gate() {
-          Gate gate = super.gate();
-          return new Gate() {
-            @Override
-            public void open() {
-              gate.open();
-            }
-
-            @Override
-            public boolean await(Duration atMost) throws InterruptedException {
-              return gate.await(
-                  atMost.equals(Duration.ofHours(1)) ? Duration.ofMillis(10) : atMost);
-            }
-          };
         }
       };
 

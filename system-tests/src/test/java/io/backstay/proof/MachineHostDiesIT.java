@@ -305,7 +305,7 @@ class MachineHostDiesIT {
         () -> operator("vm add thin --archive a0 --schedule 1d"));
     timed("its next backup", () -> operator("backup hash vm:thin"));
     timed("its restore", () -> operator("vm restore thin --as thin2 --to " + IMAGES));
-    on("h1", "qemu-img compare -U /srv/thin/vda %s/thin2-vda.img".formatted(IMAGES));
+    on("h1", "qemu-img compare -U /srv/thin/vda %s/thin2-vda.*".formatted(IMAGES));
   }
 
   private void awaitAgent(String host, String vm) throws Exception {

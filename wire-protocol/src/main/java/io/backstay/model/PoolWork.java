@@ -36,8 +36,10 @@ public sealed interface PoolWork extends Work.OnPool {
    *
    * @param path the mount point on the archive's host
    * @param acceptLoss whether a disk may be given up although files become unreadable
+   * @param healthy whether a disk may be given up although it works
    */
-  record ChangeDisk(Change change, String path, boolean acceptLoss, Optional<Signed> grant)
+  record ChangeDisk(
+      Change change, String path, boolean acceptLoss, boolean healthy, Optional<Signed> grant)
       implements PoolWork {
     public ChangeDisk {
       Objects.requireNonNull(change, "change");
@@ -56,7 +58,7 @@ public sealed interface PoolWork extends Work.OnPool {
 
     @Override
     public Work with(Optional<Signed> given) {
-      return new ChangeDisk(change, path, acceptLoss, given);
+      return new ChangeDisk(change, path, acceptLoss, healthy, given);
     }
   }
 

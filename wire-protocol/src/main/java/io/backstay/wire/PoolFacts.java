@@ -130,4 +130,16 @@ public record PoolFacts(
       lostPaths = List.copyOf(lostPaths);
     }
   }
+
+  /**
+   * Whether the only member at this mount point is healthy. After a replacement, a path is listed
+   * twice: for the missing disk, and for the new one.
+   */
+  public boolean isHealthy(String path) {
+    return disks.stream()
+        .filter(disk -> disk.path().equals(path))
+        .map(Disk::state)
+        .toList()
+        .equals(List.of(DiskState.HEALTHY));
+  }
 }

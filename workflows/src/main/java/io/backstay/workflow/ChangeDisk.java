@@ -19,8 +19,10 @@ public interface ChangeDisk extends Run {
   /**
    * @param path the disk's mount point on the archive's host
    * @param acceptLoss whether to give up a disk although files become unreadable; null for false
+   * @param healthy whether to give up a disk although it works; null for false
    */
-  record Input(String archive, PoolWork.Change change, String path, Boolean acceptLoss)
+  record Input(
+      String archive, PoolWork.Change change, String path, Boolean acceptLoss, Boolean healthy)
       implements RunInput<Result> {
     public Input {
       Names.require("server", archive);
@@ -28,12 +30,14 @@ public interface ChangeDisk extends Run {
         throw new IllegalArgumentException("'change' is missing: specify add, fail or drain");
       path = PoolNames.disk(path);
       acceptLoss = Objects.requireNonNullElse(acceptLoss, false);
-      if (acceptLoss && change != PoolWork.Change.FAIL)
-        throw new IllegalArgumentException("'acceptLoss' applies only to giving up a disk");
+      healthy = Objects.requireNonNullElse(healthy, false);
+      if ((acceptLoss || healthy) && change != PoolWork.Change.FAIL)
+        throw new IllegalArgumentException(
+            "'acceptLoss' and 'healthy' apply only to giving up a disk");
     }
 
     public PoolWork.ChangeDisk work() {
-      return new PoolWork.ChangeDisk(change, path, acceptLoss, Optional.empty());
+      return new PoolWork.ChangeDisk(change, path, acceptLoss, healthy, Optional.empty());
     }
 
     @Override

@@ -59,6 +59,25 @@ class PrimaryFailoverTest {
   }
 
   @Test
+  void theFormerPrimaryTakesOverAgainOnceItHasTheNewestPoint() throws Exception {
+    group.runs.start(backup);
+    group.until(() -> !group.servers.reservations().isEmpty());
+    checkAfter(PrimaryFailover.FAILOVER_AFTER);
+    group.until(() -> record().primary().equals("a1"));
+    group.completed(backup, HashBackup.Result.class);
+    group.servers.restart("a0");
+
+    checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
+    assertThat(record().primary()).isEqualTo("a1");
+
+    group.completed(new Replicate.Input("vol0", "a0", null, null, null), Replicate.Result.class);
+    checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
+
+    group.until(() -> record().primary().equals("a0"));
+    assertThat(record().preferredPrimary()).isEmpty();
+  }
+
+  @Test
   void aVolumeThatNeedsNoBackupKeepsItsPrimary() throws Exception {
     checkAfter(Duration.ofDays(1));
 

@@ -357,7 +357,7 @@ record Scenario(
   static final Scenario CHANGE_DISK =
       new Scenario(
           "change-disk",
-          new ChangeDisk.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null),
+          new ChangeDisk.Input("a0", PoolWork.Change.FAIL, "/mnt/d3", null, null),
           _ -> true,
           _ -> true);
 

@@ -11,12 +11,8 @@ import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.ServerPool;
 import io.backstay.diagnosis.Step.Disk.Verb;
 import io.backstay.model.PoolNames;
-import io.backstay.model.Refusal;
-import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
-import io.backstay.wire.PoolFacts;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
@@ -100,8 +96,6 @@ public final class DiskCommands {
               + " 'disk drain'. Exit code 9: some files are unreadable.",
       footer = "  backstay disk fail a0 /mnt/d3")
   static final class Fail extends Change {
-    /** The archive needs a moment to notice that a disk was just removed. */
-    private static final Duration DETECTION_DELAY = Duration.ofSeconds(5);
 
     @Option(
         names = "--accept-loss",
@@ -121,37 +115,13 @@ public final class DiskCommands {
       PoolClient client = shell.client().pools();
       String disk = PoolNames.disk(path);
       client.requireOperator();
-      boolean isHealthy = isHealthy(client.facts(archive), disk);
-      if (isHealthy && yes && !mayBeHealthy) {
-        shell.time().sleep(DETECTION_DELAY);
-        isHealthy = isHealthy(client.facts(archive), disk);
-      }
-      if (isHealthy && yes && !mayBeHealthy)
-        throw new RefusedException(
-            Refusal.of(RefusalCode.WRONG_STATE, "the disk at %s is healthy".formatted(disk))
-                .attempted("give up %s of %s".formatted(disk, archive))
-                .found(
-                    "if another disk was mounted there before, that one has already been given up")
-                .next(
-                    "to remove a working disk, use 'backstay disk drain'; to give it up anyway, add --healthy"));
+      boolean isHealthy = client.facts(archive).isHealthy(disk);
       String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes)
         new Confirmation(shell)
             .ask(archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
-      return follow(client.fail(archive, disk, acceptLoss));
-    }
-
-    /**
-     * A path can be listed twice: for a missing disk, and for the disk that is now mounted there.
-     * The missing disk is given up first, so repeating the command would hit the healthy one.
-     */
-    private static boolean isHealthy(PoolFacts pool, String path) {
-      return pool.disks().stream()
-          .filter(disk -> disk.path().equals(path))
-          .map(PoolFacts.Disk::state)
-          .toList()
-          .equals(List.of(PoolFacts.DiskState.HEALTHY));
+      return follow(client.fail(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes));
     }
   }
 

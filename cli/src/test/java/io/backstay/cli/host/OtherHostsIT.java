@@ -34,8 +34,6 @@ import io.backstay.net.NettyNetwork;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.FixedTime;
-import io.backstay.seam.Gate;
-import io.backstay.seam.OtherTime;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.HelloHandshake;
@@ -44,6 +42,7 @@ import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.server.SignsOfLife;
+import io.backstay.twin.ShortenedInterval;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -81,31 +80,14 @@ class OtherHostsIT {
   private GroupConnection operator;
 
   /** Shortens waits to a fifth. */
-  private static final class Quick extends OtherTime {
+  private static final class Quick extends ShortenedInterval {
     Quick() {
-      super(Time.system());
+      super(Duration.ofSeconds(10), Duration.ofSeconds(2)); // the pause between heartbeats
     }
 
     @Override
     public long nanos() {
       return 5 * time.nanos();
-    }
-
-    /** Shortens the pause between heartbeats, but not the timeouts for replies. */
-    @Override
-    public Gate gate() {
-      Gate gate = time.gate();
-      return new Gate() {
-        @Override
-        public void open() {
-          gate.open();
-        }
-
-        @Override
-        public boolean await(Duration atMost) throws InterruptedException {
-          return gate.await(atMost.equals(Duration.ofSeconds(10)) ? atMost.dividedBy(5) : atMost);
-        }
-      };
     }
 
     @Override

@@ -186,15 +186,9 @@ final class RunFollower {
   private Optional<WaitingFor> troubleOf(RunKey child)
       throws UnreachableException, InterruptedException {
     Optional<RunStatus> told = status(child);
-    if (!isToldByServer(told))
-      return connection.runs().waiting(child).stream().findFirst().map(WaitingFor::of);
-    try {
-      return report(told.get()).waiting().map(WaitingFor::of);
-    } catch (IOException e) {
-      return Optional.of(WaitingFor.answerOf(told.get().server(), e));
-    } catch (RefusedException e) {
-      return Optional.empty(); // The operation has not started on that server yet.
-    }
+    return isToldByServer(told)
+        ? progressAtServer(child.workflowId(), told.get()).flatMap(RunProgress::waiting)
+        : connection.runs().waiting(child).stream().findFirst().map(WaitingFor::of);
   }
 
   /** The status of the run's active child, if any (as in a recovery), else of the run itself. */
@@ -208,21 +202,31 @@ final class RunFollower {
 
   private Optional<RunProgress> snapshot(String id) throws InterruptedException {
     Optional<RunStatus> last = status;
-    if (last.isEmpty() || last.get().operation() == null) {
-      String step = last.map(RunStatus::step).orElse("starting");
-      return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, trouble)));
-    }
-    String step = last.get().step();
+    if (isToldByServer(last))
+      return progressAtServer(id, last.get()).map(step -> ofRun(last, step));
+    String step = last.map(RunStatus::step).orElse("starting");
+    return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, trouble)));
+  }
+
+  /** The progress of the current operation; empty if it has not started on its server yet. */
+  private Optional<RunProgress> progressAtServer(String id, RunStatus status)
+      throws InterruptedException {
     try {
-      OperationReport report = report(last.get());
-      Optional<WaitingFor> waiting = report.waiting().map(WaitingFor::of);
+      Command watch = new Command.Watch(status.operation(), status.volume());
+      OperationReport report = servers.ask(status.server(), watch, Reply.Operation.class).report();
       return Optional.of(
-          ofRun(last, new RunProgress(id, step, report.bytesDone(), report.bytesTotal(), waiting)));
+          new RunProgress(
+              id,
+              status.step(),
+              report.bytesDone(),
+              report.bytesTotal(),
+              report.waiting().map(WaitingFor::of)));
     } catch (IOException e) {
-      WaitingFor unreachable = WaitingFor.answerOf(last.get().server(), e);
-      return Optional.of(ofRun(last, new RunProgress(id, step, 0, 0, Optional.of(unreachable))));
+      return Optional.of(
+          new RunProgress(
+              id, status.step(), 0, 0, Optional.of(WaitingFor.answerOf(status.server(), e))));
     } catch (RefusedException e) {
-      return Optional.empty(); // The operation has not started on that server yet.
+      return Optional.empty();
     }
   }
 
@@ -240,12 +244,6 @@ final class RunFollower {
                 share.totalBytes(),
                 step.waiting()))
         .orElse(step);
-  }
-
-  private OperationReport report(RunStatus status)
-      throws IOException, InterruptedException, RefusedException {
-    Command watch = new Command.Watch(status.operation(), status.volume());
-    return servers.ask(status.server(), watch, Reply.Operation.class).report();
   }
 
   private static boolean isToldByServer(Optional<RunStatus> told) {

@@ -71,7 +71,7 @@ public final class PoolClient {
   /** Adds an initialized disk. The run lasts until the missing shards are rebuilt. */
   public RunHandle<ChangeDisk.Result> add(String archive, String path)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.ADD, path, false));
+    return start(new ChangeDisk.Input(archive, PoolWork.Change.ADD, path, false, false));
   }
 
   /**
@@ -80,15 +80,16 @@ public final class PoolClient {
    *
    * @param acceptLoss whether to go ahead although files become unreadable
    */
-  public RunHandle<ChangeDisk.Result> fail(String archive, String path, boolean acceptLoss)
+  public RunHandle<ChangeDisk.Result> fail(
+      String archive, String path, boolean acceptLoss, boolean healthy)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.FAIL, path, acceptLoss));
+    return start(new ChangeDisk.Input(archive, PoolWork.Change.FAIL, path, acceptLoss, healthy));
   }
 
   /** Moves a disk's shards to the other disks, after which it leaves the pool. */
   public RunHandle<ChangeDisk.Result> drain(String archive, String path)
       throws RefusedException, IOException, InterruptedException {
-    return start(new ChangeDisk.Input(archive, PoolWork.Change.DRAIN, path, false));
+    return start(new ChangeDisk.Input(archive, PoolWork.Change.DRAIN, path, false, false));
   }
 
   /** Makes the pool repair at full speed, without waiting for missing disks. Returns at once. */

@@ -1,12 +1,11 @@
 package io.backstay.host.group;
 
-import io.backstay.authority.Pem;
 import io.backstay.client.status.Host;
-import io.backstay.device.SmallFile;
 import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.ServerRecord;
+import io.backstay.pki.CertificateFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
@@ -49,7 +48,7 @@ public record MachineCertificates(Layout layout, GroupFile group) {
 
   private Instant end(String server) throws IOException {
     Path file = layout.certificates().resolve(server + ".crt");
-    X509Certificate certificate = Pem.certificate(SmallFile.read(file), file.toString());
+    X509Certificate certificate = CertificateFiles.readCertificate(file);
     return certificate.getNotAfter().toInstant();
   }
 }

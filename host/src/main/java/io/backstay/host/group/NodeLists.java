@@ -1,12 +1,11 @@
 package io.backstay.host.group;
 
 import io.backstay.authority.PeerUri;
-import io.backstay.authority.Pem;
-import io.backstay.device.SmallFile;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.NodeList;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
@@ -31,7 +30,7 @@ public record NodeLists(Layout layout, GroupFile group) {
 
   private String key(String certificate) throws IOException {
     Path file = layout.certificates().resolve(certificate + ".crt");
-    return PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString()));
+    return PeerUri.key(CertificateFiles.readCertificate(file));
   }
 
   public Signed sign(NodeList list) throws IOException {

@@ -1,10 +1,10 @@
 package io.backstay.host.group;
 
 import io.backstay.authority.PeerUri;
-import io.backstay.authority.Pem;
 import io.backstay.device.SmallFile;
 import io.backstay.model.OperatorList;
 import io.backstay.model.Signed;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ public record Operators(Layout layout) {
   public static List<String> keys(OperatorFiles files) throws IOException {
     List<String> keys = new ArrayList<>();
     for (Path file : List.of(files.certificate(), files.signing().certificate()))
-      keys.add(PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString())));
+      keys.add(PeerUri.key(CertificateFiles.readCertificate(file)));
     return keys;
   }
 }

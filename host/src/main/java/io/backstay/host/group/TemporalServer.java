@@ -128,7 +128,8 @@ public final class TemporalServer {
       throws IOException {
     GroupFile.TemporalPlace place = group.temporal();
     if (!URI.create(place.uiUrl()).getPath().isEmpty()) return group;
-    String secret = Cbor.hash("web UI " + Files.readString(key)).substring(0, SECRET_DIGITS);
+    String pem = new String(SmallFile.read(key), StandardCharsets.US_ASCII);
+    String secret = Cbor.hash("web UI " + pem).substring(0, SECRET_DIGITS);
     GroupFile closed =
         group.with(
             new GroupFile.TemporalPlace(

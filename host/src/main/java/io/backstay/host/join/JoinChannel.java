@@ -1,16 +1,15 @@
 package io.backstay.host.join;
 
 import io.backstay.authority.PeerUri;
-import io.backstay.authority.Pem;
 import io.backstay.model.Role;
 import io.backstay.net.HostPort;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.wire.Cbor;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -87,9 +86,12 @@ public final class JoinChannel {
       own.load(null, null);
       own.setKeyEntry(
           "own",
-          Pem.privateKey(Files.readAllBytes(key), key.toString()),
+          CertificateFiles.readKey(key),
           new char[0],
-          new X509Certificate[] {read(certificate), read(authority)});
+          new X509Certificate[] {
+            CertificateFiles.readCertificate(certificate),
+            CertificateFiles.readCertificate(authority)
+          });
       KeyManagerFactory keys =
           KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
       keys.init(own, new char[0]);
@@ -97,10 +99,6 @@ public final class JoinChannel {
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot accept connections from invited hosts: " + e, e);
     }
-  }
-
-  private static X509Certificate read(Path file) throws IOException {
-    return Pem.certificate(Files.readAllBytes(file), file.toString());
   }
 
   private static SSLContext context(KeyManager[] keys, X509TrustManager trust) throws IOException {

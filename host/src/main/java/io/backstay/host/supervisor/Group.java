@@ -1,7 +1,6 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.authority.PeerUri;
-import io.backstay.authority.Pem;
 import io.backstay.client.status.SimulatedFailure;
 import io.backstay.device.SmallFile;
 import io.backstay.device.Tools;
@@ -28,6 +27,7 @@ import io.backstay.model.RefusedException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.seam.Time;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Command;
@@ -510,7 +510,7 @@ public final class Group {
 
   private String key(ServerRecord server) throws IOException {
     Path file = layout.certificates().resolve(server.name() + ".crt");
-    return PeerUri.key(Pem.certificate(SmallFile.read(file), file.toString()));
+    return PeerUri.key(CertificateFiles.readCertificate(file));
   }
 
   /**

@@ -15,7 +15,7 @@ import io.backstay.model.Refusal;
 import io.backstay.model.RefusalCode;
 import io.backstay.model.RefusedException;
 import io.backstay.model.Signed;
-import io.backstay.seam.Directory;
+import io.backstay.pki.CertificateFiles;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogProof;
@@ -193,17 +193,20 @@ public final class LostCatalog {
                   Cbor.nodes(copy.get().records().nodes().get()).recovered(lists.ownNode())));
     }
     // Staged, so that the node never sees a list without its copy.
-    Path next = kept().resolveSibling("catalog-next");
-    Directory server = FileDirectory.at(Files.createDirectories(next.getParent()));
-    server.delete(next.getFileName().toString());
-    Directory staged = server.child(next.getFileName().toString());
-    if (copy.isPresent()) CatalogService.beginWith(staged, copy.get(), nodes);
-    server.delete(ServerProcess.ACTIVE_HOST);
-    if (Files.exists(kept())) setAside(kept());
-    Files.move(next, kept(), StandardCopyOption.ATOMIC_MOVE);
-    // A single node keeps no copy, and an old one might belong to a branch that is now abandoned.
-    server.delete(CatalogCopy.FILE);
-    server.sync();
+    String next = "catalog-next";
+    try (PathHandle server = PathHandle.createDirectories(kept().getParent())) {
+      server.deleteTree(next);
+      try (PathHandle staged = server.createChild(next)) {
+        if (copy.isPresent())
+          CatalogService.beginWith(FileDirectory.at(staged.path()), copy.get(), nodes);
+      }
+      server.delete(ServerProcess.ACTIVE_HOST);
+      if (Files.exists(kept())) setAside(kept());
+      server.rename(next, kept().getFileName().toString());
+      // A single node keeps no copy, and an old one might belong to a branch that is now abandoned.
+      server.delete(CatalogCopy.FILE);
+      server.sync();
+    }
   }
 
   /** The catalog's user owns the server's directory, and could put a link there. */
@@ -220,9 +223,9 @@ public final class LostCatalog {
         CatalogService.copyOf(FileDirectory.at(kept()), group.group(), now);
     if (copy.isEmpty()) return copy;
     Signer signer =
-        Signer.load(
-            layout.certificates().resolve(name + "-signing.key"),
-            layout.certificates().resolve(name + "-signing.crt"));
+        new Signer(
+            CertificateFiles.readKey(layout.certificates().resolve(name + "-signing.key")),
+            CertificateFiles.readCertificate(layout.certificates().resolve(name + "-signing.crt")));
     Reply.CatalogRecords records = copy.get().records();
     return Optional.of(
         new CatalogCopy(now, records.provenBy(signer.sign(Cbor.write(CatalogProof.of(records))))));

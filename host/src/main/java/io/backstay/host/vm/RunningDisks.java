@@ -41,7 +41,7 @@ final class RunningDisks implements FrozenDisks {
    * closed, or after two days, or when that space runs out, it aborts the backup job, waits for the
    * job to stop and removes the files, even if its parent has died. It aborts only jobs marked as
    * ours: at startup, any job left by a dead process; later, its own job. Before an abort, it waits
-   * for a handshake to end (see {@link GuardedEndpoint}). If its parent is frozen in one, it kills
+   * for a handshake to end (see {@link QemuNbdEndpoint}). If its parent is frozen in one, it kills
    * the parent, which the supervisor then restarts.
    */
   private static final String GUARD =
@@ -157,7 +157,7 @@ final class RunningDisks implements FrozenDisks {
     RunningDisks disks =
         new RunningDisks(
             machine,
-            new GuardedEndpoint(socket, scratch.handshakeFlag(), time),
+            new QemuNbdEndpoint(socket, scratch.handshakeFlag(), time),
             scratch,
             settings,
             guard,

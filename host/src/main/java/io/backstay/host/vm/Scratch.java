@@ -184,7 +184,7 @@ final class Scratch {
     }
   }
 
-  /** See {@link GuardedEndpoint}. It is named like a scratch file, so that it is cleaned up too. */
+  /** See {@link QemuNbdEndpoint}. It is named like a scratch file, so that it is cleaned up too. */
   Path handshakeFlag() {
     return Path.of(parts.values().iterator().next().file() + ".handshake.scratch");
   }

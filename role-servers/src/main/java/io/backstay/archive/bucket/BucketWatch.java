@@ -203,7 +203,7 @@ final class BucketWatch {
         .map(newest -> newest.first().point().time());
   }
 
-  /** A lasting failure is thrown only at the end, so that all other locks are still extended. */
+  /** If one lock cannot be extended, the others still are, and the error is thrown afterwards. */
   private void maintain() throws RefusedException, IOException, InterruptedException {
     ObjectLocks locks = attached.beginWriting();
     List<Step> steps = new ArrayList<>();

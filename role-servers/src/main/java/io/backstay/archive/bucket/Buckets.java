@@ -5,8 +5,8 @@ import io.backstay.archive.points.Rewrite;
 import io.backstay.bucket.Bucket;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketMarker;
 import io.backstay.bucket.BucketProbe;
-import io.backstay.bucket.Marker;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceMemory;
 import io.backstay.bucket.PointUploads;
@@ -155,7 +155,8 @@ public final class Buckets {
 
   private Reply identify(BucketCommand.IdentifyBucket wanted) throws IOException {
     try (ObjectStore store = ObjectStore.at(wanted.address(), wanted.credentials(), parts.time())) {
-      return new Reply.BucketKeys(Marker.in(store).stream().map(Marker::keyId).distinct().toList());
+      return new Reply.BucketKeys(
+          BucketMarker.in(store).stream().map(BucketMarker::keyId).distinct().toList());
     }
   }
 

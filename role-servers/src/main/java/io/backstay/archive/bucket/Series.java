@@ -1,5 +1,6 @@
 package io.backstay.archive.bucket;
 
+import io.backstay.bucket.BucketMarker;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.SeriesName;
 import io.backstay.model.Point;
@@ -22,7 +23,7 @@ import java.util.function.UnaryOperator;
 /**
  * The archive's durable notes about one {@link SeriesName series}: a file for its state, and one
  * for each {@link Upload}. Only the state and a summary stay in memory. Disks that are rotated
- * share the state, but each {@link Marker#medium medium} has its own uploads and summary.
+ * share the state, but each {@link BucketMarker#medium medium} has its own uploads and summary.
  *
  * <p>An upload, a retention run and the daily check must not overlap, because each decides by what
  * the others change. They take turns through {@link #tryToOpen}.

@@ -77,7 +77,8 @@ final class HistoryUpkeep {
     task.stop();
   }
 
-  private void run() throws IOException {
+  /** One round. Throws while a volume cannot be indexed, so that {@code doctor} reports it. */
+  void run() throws IOException {
     nextPause = IDLE;
     nextPause = round();
     if (nextPause.equals(IDLE)) histories.memory().trim();

@@ -2,35 +2,26 @@ package io.backstay.archive.files;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.model.Bytes;
-import io.backstay.model.Signed;
-import io.backstay.seam.Time;
-import io.backstay.wire.Message.OpenFiles;
-import io.backstay.wire.Message.OpenFiles.Wanted;
-import java.util.Collections;
-import java.util.List;
+import io.backstay.twin.ManualTime;
+import io.backstay.wire.Message;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ReaderTest {
-  private static Reader reader(int pass, Wanted wanted) {
-    Bytes bytes = Bytes.of(new byte[pass]);
-    Optional<Signed> signed = Optional.of(new Signed(bytes, bytes, bytes));
-    return new Reader(
-        null, new OpenFiles("v", 0, signed, wanted, Optional.empty(), "", 0), Time.system());
-  }
-
   @Test
-  void onePassLeavesRoomForOthers() throws Exception {
-    List<Reader> images = Collections.nCopies(3, reader(1, Wanted.IMAGE));
-    List<Reader> copies = Collections.nCopies(6, reader(1, Wanted.COPY));
+  void aReaderWithoutProgressIsReportedAfterThreeMinutes() throws Exception {
+    ManualTime time = new ManualTime(Instant.EPOCH, 1);
+    var open =
+        new Message.OpenFiles(
+            "vol0", 7, Optional.empty(), Message.OpenFiles.Wanted.COPY, Optional.empty(), "etc", 0);
+    Reader reader = new Reader(null, open, time);
+    time.advance(Duration.ofMinutes(3));
+    reader.requireProgress();
 
-    assertThatThrownBy(() -> reader(1, Wanted.IMAGE).requireRoom(images))
-        .hasMessageContaining("too many");
-    assertThatThrownBy(() -> reader(1, Wanted.LIST).requireRoom(copies))
-        .hasMessageContaining("too many");
-    reader(1, Wanted.LIST).requireRoom(images);
-    reader(2, Wanted.IMAGE).requireRoom(images);
-    reader(2, Wanted.LIST).requireRoom(copies);
+    time.advance(Duration.ofSeconds(1));
+
+    assertThatThrownBy(reader::requireProgress).hasMessageContaining("gid 7 of vol0");
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.host.LocalGroup;
 import io.backstay.host.group.Launch;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdEndpoint;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import org.junit.jupiter.api.function.Executable;
 
 /** A group of real processes beside a {@link TestMachine}. */
 final class MachineGroup implements AutoCloseable {
@@ -85,6 +87,15 @@ final class MachineGroup implements AutoCloseable {
   /** Sends SIGKILL. The supervisor restarts the server. */
   void kill(String server) throws InterruptedException {
     group.kill(server);
+  }
+
+  /** The Java API of the group. The caller must close it. */
+  LocalGroup local() {
+    return LocalGroup.at(group.directory());
+  }
+
+  void withoutRestarts(Executable steps) throws Throwable {
+    group.withoutRestarts(steps);
   }
 
   /** The archive may have been killed right after a backup. */

@@ -1,9 +1,19 @@
 package io.backstay.host.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.client.GroupClient;
+import io.backstay.client.machine.MachineAddition;
+import io.backstay.client.run.Completed;
+import io.backstay.client.run.Follower;
+import io.backstay.client.run.RunHandle;
+import io.backstay.client.status.Overview;
 import io.backstay.device.Tools;
+import io.backstay.host.LocalGroup;
+import io.backstay.model.RefusedException;
+import io.backstay.twin.Await;
 import io.backstay.twin.Prerequisites;
 import io.backstay.twin.Schema;
 import java.io.IOException;
@@ -13,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
@@ -332,6 +343,61 @@ class UnusualMachinesIT {
     host.killQemu("soon2");
 
     assertThat(original).hasBinaryContent(host.raw(source("soon2", "vda")));
+  }
+
+  @Test
+  void addingAMachineFailsIfItsStorageServerDiesMeanwhile() throws Throwable {
+    define("dies", disk(image("dies-a", 37), "vda"));
+    var addition =
+        new MachineAddition(
+            Optional.of("dies"),
+            Optional.empty(),
+            List.of(),
+            List.of(),
+            List.of(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
+    Follower killing =
+        new Follower() {
+          @Override
+          public <R> Completed<R> follow(RunHandle<R> run)
+              throws RefusedException, IOException, InterruptedException {
+            Completed<R> completed = run.await();
+            group.kill("s0");
+            return completed;
+          }
+        };
+
+    try (LocalGroup local = group.local()) {
+      group.withoutRestarts(() ->
+          assertThatThrownBy(() -> local.client().machines().add(addition, killing, _ -> {}))
+              .hasMessageContaining("s0 stopped responding"));
+    }
+
+    Await.until("s0 is back", () -> group.backstay("vm", "list").out().contains("dies"));
+    group.other("vm", "add", "dies", "--schedule", "1d");
+    assertThat(group.points("dies-vda")).hasSize(1);
+  }
+
+  @Test
+  void theOverviewShowsTheSizeOfTheDisksWithoutTheDefinition() throws Exception {
+    define("sized", disk(image("sized-a", 38), "vda"));
+    group.other("vm", "add", "sized", "--schedule", "1d");
+
+    try (LocalGroup local = group.local()) {
+      GroupClient client = local.client();
+      Overview overview =
+          Overview.of(
+              client.status().report(),
+              Optional.of(client.connection().servers().catalog()),
+              List.of());
+
+      assertThat(overview.rows())
+          .filteredOn(row -> row.name().equals("sized"))
+          .extracting(Overview.Row::sizeBytes)
+          .containsExactly(4L << 20);
+    }
   }
 
   private Path overlay(String name, Path base) throws Exception {

@@ -20,18 +20,18 @@ import org.slf4j.LoggerFactory;
  * during each handshake. The guard removes the socket, so that no new handshake can begin, and
  * aborts the job only once the flag is gone.
  */
-final class GuardedEndpoint implements NbdEndpoint {
+final class QemuNbdEndpoint implements NbdEndpoint {
   /** The guard waits twice as long, and then knows that this process is frozen. */
   private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
 
-  private static final Logger LOG = LoggerFactory.getLogger(GuardedEndpoint.class);
+  private static final Logger LOG = LoggerFactory.getLogger(QemuNbdEndpoint.class);
 
   private final Path socket;
   private final Path flag;
   private final Time time;
   private final Guard lock = new Guard();
 
-  GuardedEndpoint(Path socket, Path flag, Time time) {
+  QemuNbdEndpoint(Path socket, Path flag, Time time) {
     this.socket = socket;
     this.flag = flag;
     this.time = time;

@@ -16,25 +16,25 @@ import java.util.regex.Pattern;
  * @param signature proves that a holder of the key chose the medium. Otherwise, an intruder could
  *     empty the bucket unnoticed, by passing it off as a new disk
  */
-public record Marker(String keyId, String medium, String signature) {
+public record BucketMarker(String keyId, String medium, String signature) {
   private static final Pattern NAME =
       Pattern.compile(Bucket.MARKER + "(ID)(?:-(ID)-(ID))?".replace("ID", "[0-9a-f]{16}"));
   private static final int MARKERS_MAX = 100;
 
-  static Marker of(BucketKey key, String medium) {
-    return new Marker(key.id(), medium, key.pseudonym("/medium/" + medium));
+  static BucketMarker of(BucketKey key, String medium) {
+    return new BucketMarker(key.id(), medium, key.pseudonym("/medium/" + medium));
   }
 
   /** The markers in a store. Those of an older format have an empty medium and signature. */
-  public static Set<Marker> in(ObjectStore store) throws IOException {
-    Set<Marker> markers = new HashSet<>();
+  public static Set<BucketMarker> in(ObjectStore store) throws IOException {
+    Set<BucketMarker> markers = new HashSet<>();
     store.list(
         Bucket.MARKER,
         entry -> {
           Matcher name = NAME.matcher(entry.object().name());
           if (name.matches())
             markers.add(
-                new Marker(
+                new BucketMarker(
                     name.group(1),
                     Objects.requireNonNullElse(name.group(2), ""),
                     Objects.requireNonNullElse(name.group(3), "")));

@@ -14,7 +14,7 @@ import software.amazon.awssdk.services.s3.model.GetObjectRequest;
  * Limits the responses that the SDK parses in memory, because a store can send any amount of data.
  * The content of an object is limited by its reader.
  */
-final class ResponseLimit implements ExecutionInterceptor {
+final class ResponseSizeLimit implements ExecutionInterceptor {
   /** A page of 1,000 of our objects takes about 500 KiB, and one with the longest names 2 MiB. */
   static final int RESULT_BYTES_MAX = 4 << 20;
 

@@ -1,0 +1,35 @@
+package io.backstay.archive.points;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.seam.Time;
+import java.io.IOException;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+class HistoryUpkeepIT {
+  @Test
+  void theTaskFailsWhileAnIndexCannotBeBuilt() throws Exception {
+    Instant now = Instant.parse("2027-01-12T12:00:00Z");
+    AgedVolume aged = new AgedVolume(2200, 1 << 20, now);
+    HistoryGround ground = new HistoryGround(() -> now);
+    ground.start();
+    try {
+      ground.add(aged.sizeBytes());
+      aged.writeTo(ground.store, HistoryGround.VOLUME, Time.system());
+      ground.openAgain();
+      var upkeep =
+          new HistoryUpkeep(
+              ground.histories,
+              _ -> {
+                throw new IOException("input/output error");
+              },
+              Time.system());
+
+      assertThatThrownBy(upkeep::run)
+          .hasMessageContainingAll(HistoryGround.VOLUME, "input/output error");
+    } finally {
+      ground.stop();
+    }
+  }
+}
